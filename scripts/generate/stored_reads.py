@@ -120,7 +120,9 @@ def compute_fingerprint(
         names = {name for read in reads for name in read} | set(reader.readable_properties)
         for name in names:
             digests[name] = _digest([read.get(name, ABSENT) for read in reads])
-    digests |= {name: _digest(path) for name, path in spec.non_schema_fields.items()}
+    for name, field in spec.non_schema_fields.items():
+        if isinstance(field.source, str):
+            digests[name] = _digest(field.source)
 
     if spec.name == CLOUD_CONTROL:
         paths = list(AWS_MANAGED_FIELDS)
@@ -135,6 +137,8 @@ def list_forgotten(spec: ResourceType, before: Fingerprint | None, after: Finger
     before = before or {"formats": {}, "digests": {}, "omitted": []}
     changed = {name for name, _ in before["digests"].items() ^ after["digests"].items()}
     changed |= {path.partition(".")[0] for path in before["omitted"] if not _is_omitted(spec, path)}
+    # A snapshot adopts a watched field that it lacks.
+    changed -= spec.non_schema_fields.keys() - before["digests"].keys()
     raised = {name for name, number in after["formats"].items() if number > before["formats"].get(name, 0)}
 
     had_own_reader = bool(before["digests"].keys() - spec.non_schema_fields.keys())

@@ -40,6 +40,14 @@ declares them.
 
 {additions}
 
+## Watched fields
+
+A scanner compares these settings only with its snapshot, and never reverts them. Most have no template
+property. `CreationMarker` changes if a resource is created again under its name. A type that Cloud Control
+reads has one if its schema has a creation time.
+
+{watched}
+
 ## Deleted resources that a revert puts back
 
 {recreated}
@@ -64,6 +72,9 @@ def render_page() -> str:
     return _PAGE.format(
         readers=_format_groups(_split_name(spec) for spec in readers),
         additions=_format_groups((spec.name, name) for spec in types for name in _list_additions(spec)),
+        watched=_format_groups(
+            (spec.name, name) for spec in types for name in sorted(spec.non_schema_fields)
+        ),
         recreated=_format_groups(_split_name(spec) for spec in types if find_recreation(spec.name)),
         refused=_format_groups((spec.name, name) for spec in readers for name in _list_refused(spec)),
         unread=_format_unread(types),

@@ -20,6 +20,7 @@ from driftwarden.keep.construct_placeholders import insert_construct_paths
 from driftwarden.keep.declared_values import find_unset_block, to_declared_value
 from driftwarden.keep.merge import ValueMerger
 from driftwarden.keep.pairing import wrap_in_list
+from driftwarden.resources.registry import list_watched_names
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
 from driftwarden.scan.resource.code import CODE_HASH
@@ -67,6 +68,8 @@ def _advise_template(
         return advice, NO_VALUE
     if finding.path == (CODE_HASH,):
         return "copy the live code (`aws lambda get-function`) into the function's source", NO_VALUE
+    if finding.path[0] in list_watched_names(finding.resource_type):
+        return "accept the finding, because no template property describes the value", NO_VALUE
     if finding.kind is not Kind.ADDITION or finding.live is ABSENT:
         return _advise_property(result, finding, redactor)
 

@@ -19,7 +19,7 @@ from driftwarden.core.model import ABSENT, Path, SeverityLevel, StackState
 from driftwarden.core.property_paths import iter_leaves, iter_strings
 from driftwarden.core.unknown_values import contains_unknown, has_masked
 from driftwarden.keep.refusal import Refusal
-from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.policy_copies import has_unequal_copies
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -64,10 +64,10 @@ class Candidate:
 
     @property
     def is_outside_properties(self) -> bool:
-        """Whether it is a deletion, an added child or function code."""
+        """Whether it is a deletion, an added child, function code or a watched field."""
         if self.finding.kind in (Kind.DELETED, Kind.ADDITION):
             return True
-        return self.finding.path[0] in (CODE_HASH, "Code")
+        return self.finding.path[0] in ("Code", *list_watched_names(self.finding.resource_type))
 
 
 def build_secret_refusal() -> Refusal:
@@ -97,8 +97,10 @@ def check_candidate(item: Candidate) -> None:
         raise Refusal("The resource was deleted", "Remove it and the references to it by hand, or restore it")
     if finding.kind is Kind.ADDITION:
         raise Refusal("It is a resource of its own, which already exists", "Declare it, and import it")
-    if item.is_outside_properties:
+    if finding.path[0] in (CODE_HASH, "Code"):
         raise Refusal("It is function code", "Copy the live code (`aws lambda get-function`) into the source")
+    if item.is_outside_properties:
+        raise Refusal("No template property describes it", "Accept the finding, or undo the edit by hand")
     if difference.owner_stack:
         raise Refusal(f"Another stack declares it ({difference.owner_stack})", "Keep it in that stack")
 

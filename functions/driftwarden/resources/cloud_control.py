@@ -7,8 +7,10 @@ https://docs.aws.amazon.com/cloudcontrolapi/latest/userguide/resource-operations
 from __future__ import annotations
 
 import json
+import re
 import uuid
 from collections.abc import Mapping, Sequence
+from functools import cache
 from typing import Any, Final
 
 from driftwarden.aws.denials import (
@@ -27,6 +29,10 @@ from driftwarden.resources.spec.writes import CustomWrite, Write
 SERVICE: Final = "cloudcontrol"
 
 _NOT_SUPPORTED: Final = frozenset({"TypeNotFoundException", "UnsupportedActionException"})
+_CREATION_ID: Final = re.compile(r"(Dbi|DBCluster|Cluster)ResourceId|(Role|User|Table)Id")
+_CREATION_TIME: Final = re.compile(
+    r"(Instance|Cluster)?(Created?|Creation)(At|On|Date|Time|DateTime|Timestamp)"
+)
 _NOT_UPDATABLE: Final = "NotUpdatable"
 _TERMINAL_STATUSES: Final = frozenset({"SUCCESS", "FAILED", "CANCEL_COMPLETE"})
 
@@ -140,6 +146,24 @@ def _wait_for_request(update: ResourceUpdate, event: Mapping[str, Any]) -> None:
     if code == _NOT_UPDATABLE:
         raise UpdateNotSupported(text, code=code)
     raise UpdateFailed(text, code=code)
+
+
+@cache
+def find_creation_marker(type_name: str) -> str:
+    """Return the path of the read-only property that shows a resource's creation, or "" if it needs none.
+
+    An identifier that AWS generates is never used again. An ARN can be, because it often ends with a name.
+    """
+    schema = get_schema(type_name)
+    if schema is None:
+        return ""
+    read_only = sorted(path[0] for path in schema.read_only if len(path) == 1)
+    if any(name in read_only and not name.lower().endswith("arn") for name in schema.identifier):
+        return ""
+    for pattern in (_CREATION_ID, _CREATION_TIME):
+        for name in filter(pattern.fullmatch, read_only):
+            return f"model.{name}"
+    return ""
 
 
 CLOUD_CONTROL_WRITE: Final = CustomWrite(

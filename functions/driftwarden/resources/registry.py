@@ -15,12 +15,13 @@ from typing import Final
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources import services
-from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE, find_creation_marker
 from driftwarden.resources.skipped import WATCHED_CUSTOM_TYPES
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.watched import CREATION_MARKER
 from driftwarden.resources.spec.writes import Recreation
 
 _MODULE_ALIASES: Final = {
@@ -61,7 +62,8 @@ def select_reader(record: ResourceState) -> ResourceType:
     if declaration and declaration.has_reader and record.provisioned_by != "cc-api":
         return declaration
 
-    reader = replace(CLOUD_CONTROL_TYPE, name=record.resource_type)
+    marker = find_creation_marker(record.resource_type)
+    reader = replace(CLOUD_CONTROL_TYPE, name=record.resource_type, creation_marker=marker)
     if declaration and not declaration.has_reader:
         return replace(
             reader, properties=declaration.properties, non_schema_fields=declaration.non_schema_fields
@@ -79,6 +81,16 @@ def get_read_formats(record: ResourceState) -> dict[str, int]:
     if reader is not declaration:
         formats += Counter(reader.read_formats)
     return dict(formats)
+
+
+def list_watched_names(type_name: str) -> set[str]:
+    """Return the names of a type's watched fields, whichever API reads the resource."""
+    names: set[str] = set()
+    if declaration := get_declaration(type_name):
+        names.update(declaration.non_schema_fields)
+    if find_creation_marker(type_name):
+        names.add(CREATION_MARKER)
+    return names
 
 
 def select_writer(record: ResourceState, name: str) -> ResourceType:

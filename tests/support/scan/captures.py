@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from typing import Any
 from unittest.mock import patch
 
 from driftwarden.aws.clients import Clients
@@ -14,8 +15,10 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Finding, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
+    NO_OTHER_STACKS,
     Acceptance,
     LiveResource,
+    OtherStacks,
     Properties,
     ResourceState,
     StackRef,
@@ -109,11 +112,13 @@ class WatchedResource(ScannerMemory):
         self.pending_values: Properties = {}
         self.is_changing = self.is_stabilizing = False
         self.acceptances: tuple[Acceptance, ...] = ()
+        self.responses: dict[str, Any] = {}
+        self.other_stacks: OtherStacks = NO_OTHER_STACKS
         self.trusted_accounts: list[str] = []
         self.differences: list[Difference] = []
         self.suppressed: list[Difference] = []
         self.decisions: dict[str, str] = {}
-        self._is_cdkd, self._siblings, self._account = source == "cdkd", siblings, account
+        self._is_cdkd, self.siblings, self._account = source == "cdkd", siblings, account
         self._ref = ref or StackRef("Shop", "us-east-1")
         self._deployments = self._acceptances = 0
         self.deploy(record.properties, live)
@@ -163,6 +168,7 @@ class WatchedResource(ScannerMemory):
         )
 
     def _read(self, context: ReadContext) -> LiveResource:
+        context.responses.update(self.responses)
         context.pending_values = self.pending_values
         context.is_changing = self.is_changing
         return LiveResource(self.live)
@@ -170,7 +176,7 @@ class WatchedResource(ScannerMemory):
     def scan(self, live: Properties | None = None, *, why: bool = False) -> list[str]:
         """Return the paths of the unsuppressed differences, after replacing the live properties if given."""
         self.live = self.live if live is None else live
-        records = {record.logical_id: record for record in (*self._siblings, self.record)}
+        records = {record.logical_id: record for record in (*self.siblings, self.record)}
         origin = StateOrigin(etag=str(self._deployments), stack_arn="" if self._is_cdkd else "arn")
         scanner = ResourceScanner(
             state=StackState(
@@ -188,7 +194,11 @@ class WatchedResource(ScannerMemory):
             trusted_accounts=self.trusted_accounts,
             policy=DriftPolicy(strict=True, undeclared="drift"),
             context=ComparisonContext(
-                region=self._ref.region, account_id=self._account, stack=self._ref.name, siblings=records
+                region=self._ref.region,
+                account_id=self._account,
+                stack=self._ref.name,
+                siblings=records,
+                other_stacks=self.other_stacks,
             ),
         )
         with patch.multiple(

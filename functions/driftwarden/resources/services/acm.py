@@ -1,14 +1,20 @@
 """AWS Certificate Manager."""
 
-from driftwarden.core.model import UNKNOWN, Properties
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import WatchedField
+
+
+def _is_revoked(context: ResourceRead) -> bool:
+    return context.get("Status") == "REVOKED" or context.get("RevocationReason") is not ABSENT
 
 
 def _sends_no_email(template: Properties) -> bool:
@@ -31,6 +37,9 @@ CERTIFICATE = ResourceType(
             default=[],
         ),
     ),
+    non_schema_fields={
+        "Revoked": WatchedField(_is_revoked, safe=(False,)),
+    },
     properties={
         "CertificateAuthorityArn": Prop(),
         "CertificateExport": Prop(response_path="Options.Export"),

@@ -13,6 +13,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import WatchedField, watch_additions
 
 _SERVICE: Final = "bedrock-agentcore-control"
 _NOT_FOUND_CODES = ("ResourceNotFoundException",)
@@ -47,6 +48,14 @@ RUNTIME = ResourceType(
         "RequestHeaderConfiguration",
         "Tags",
     ),
+    non_schema_fields={
+        "AllowedPorts": watch_additions("allowedPorts"),
+        "CpuConfigurations": WatchedField("cpuConfigurations"),
+        "HooksConfiguration": WatchedField("hooksConfiguration", empty={}),
+        "RequireMMDSV2": WatchedField("metadataConfiguration.requireMMDSV2", safe=(True,)),
+        "ResourceConfigurations": WatchedField("resourceConfigurations"),
+        "WorkloadIdentityTemplateArn": WatchedField("workloadIdentityTemplateArn", empty=""),
+    },
     properties={
         "AgentRuntimeArtifact": Prop(capitalize_keys()),
         "AgentRuntimeName": Prop(),

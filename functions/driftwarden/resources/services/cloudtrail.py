@@ -17,6 +17,7 @@ from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
 _NOT_FOUND_CODES = ("TrailNotFoundException",)
@@ -75,6 +76,17 @@ _TAGS = TagWrite(
     serialize_keys=lambda keys: [{"Key": key} for key in keys],
 )
 
+
+def _list_insight_categories(context: ResourceRead) -> list[str]:
+    """List the event categories of each insight type that does not have the default, `Management`."""
+    selectors = [
+        item
+        for item in context.get("insights", [])
+        if item.get("EventCategories", ["Management"]) != ["Management"]
+    ]
+    return [" ".join((item.get("InsightType", ""), *sorted(item["EventCategories"]))) for item in selectors]
+
+
 TRAIL = ResourceType(
     name="AWS::CloudTrail::Trail",
     attributes={"Arn": build_arn_template("cloudtrail", "trail/{id}")},
@@ -118,6 +130,10 @@ TRAIL = ResourceType(
         ),
     ),
     uncaptured=("AdvancedEventSelectors", "AggregationConfigurations"),
+    non_schema_fields={
+        "RecursiveLogging": WatchedField("RecursiveLogging"),
+        "InsightEventCategories": WatchedField(_list_insight_categories, derived_from=("InsightSelectors",)),
+    },
     properties={
         "AdvancedEventSelectors": Prop(
             response_path="events.AdvancedEventSelectors",

@@ -22,10 +22,12 @@ from driftwarden.resources.spec.iam_actions import (
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.watched import WatchedField, watch_elements
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write
 
 _SOURCE: Final = pick_camel(
@@ -204,6 +206,24 @@ _UPDATE_WEBHOOK = CustomWrite(_update_webhook, ("CreateWebhook", "UpdateWebhook"
 
 _SOURCE_AUTH = Prop(unreadable_reason="CodeBuild does not return source credentials", evidence=UNDOCUMENTED)
 
+
+def _list_source_credentials(context: ResourceRead) -> list[Any]:
+    """List the connections and secrets with which the sources are fetched."""
+    sources = [context.get("source", {}), *context.get("secondarySources", [])]
+    return [source["auth"] for source in sources if get_path(source, "auth.resource") is not ABSENT]
+
+
+def _list_bucket_owner_access(context: ResourceRead) -> list[str]:
+    """List the artifacts and logs that the owner of their bucket may read."""
+    artifacts = [
+        context.get("artifacts", {}),
+        *context.get("secondaryArtifacts", []),
+        context.get("logsConfig.s3Logs", {}),
+    ]
+    shared = [item for item in artifacts if item.get("bucketOwnerAccess", "NONE") != "NONE"]
+    return [f"{item.get('location')} {item['bucketOwnerAccess']}" for item in shared]
+
+
 PROJECT = ResourceType(
     name="AWS::CodeBuild::Project",
     attributes={"Arn": build_arn_template("codebuild", "project/{id}")},
@@ -219,6 +239,22 @@ PROJECT = ResourceType(
         ),
     ),
     uncaptured=("Triggers",),
+    creation_marker="created",
+    non_schema_fields={
+        "BranchFilter": WatchedField("webhook.branchFilter", empty="", derived_from=("Triggers",)),
+        "ComputeConfiguration": WatchedField(
+            "environment.computeConfiguration", derived_from=("Environment",)
+        ),
+        "FleetsAllowed": watch_elements(
+            "buildBatchConfig.restrictions.fleetsAllowed", derived_from=("BuildBatchConfig",)
+        ),
+        "SourceAuth": WatchedField(_list_source_credentials, derived_from=("SecondarySources", "Source")),
+        "BucketOwnerAccess": WatchedField(
+            _list_bucket_owner_access,
+            safe=([],),
+            derived_from=("Artifacts", "LogsConfig", "SecondaryArtifacts"),
+        ),
+    },
     properties={
         "Artifacts": Prop(_ARTIFACTS, empty={}, write=_UPDATE_SOURCE, unset=ABSENT),
         "AutoRetryLimit": Prop(write=_SETTINGS, unset=0),

@@ -12,6 +12,7 @@ from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.watched import WatchedField
 
 REPOSITORY = ResourceType(
     name="AWS::CodeCommit::Repository",
@@ -38,6 +39,11 @@ REPOSITORY = ResourceType(
         ),
     ),
     uncaptured=("Triggers",),
+    creation_marker="repositoryId",
+    non_schema_fields={
+        # The first push sets it.
+        "DefaultBranch": WatchedField("defaultBranch"),
+    },
     properties={
         "KmsKeyId": Prop(empty="", initial_value=UNKNOWN, evidence="CreateRepository reference"),
         "RepositoryDescription": Prop(empty=""),

@@ -11,6 +11,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import as_is
 
 LIFECYCLE_POLICY = ResourceType(
@@ -19,6 +20,11 @@ LIFECYCLE_POLICY = ResourceType(
     not_found_codes=("ResourceNotFoundException",),
     calls=(Call("GetLifecyclePolicy", {"PolicyId": "{id}"}, result_path="Policy"),),
     uncaptured=("CrossRegionCopyTargets", "Exclusions"),
+    non_schema_fields={
+        "CrossRegionCopyConfiguration": WatchedField(
+            "PolicyDetails.CrossRegionCopyConfiguration", empty={}, derived_from=("PolicyDetails",)
+        )
+    },
     properties={
         "CopyTags": Prop(response_path="PolicyDetails.CopyTags"),
         "CreateInterval": Prop(response_path="PolicyDetails.CreateInterval"),

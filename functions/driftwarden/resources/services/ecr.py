@@ -132,6 +132,7 @@ REPOSITORY = ResourceType(
         build_tag_batch("ListTagsForResource", build_arn_template("ecr", "repository/{id}"), "tags"),
     ),
     uncaptured=("RepositoryPolicyText",),
+    creation_marker="createdAt",
     properties={
         "EncryptionConfiguration": Prop(read=_read_encryption, empty={"EncryptionType": "AES256"}),
         "ImageScanningConfiguration": Prop(

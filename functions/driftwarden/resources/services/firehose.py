@@ -15,6 +15,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import WatchedField
 
 
 def _drop_empty_objects(value: Any) -> Any:
@@ -131,6 +132,23 @@ _PROCESSOR_PARAMETERS: Final = Prop(
     evidence="reports: Firehose adds the parameters that a processor's declaration leaves out",
 )
 
+
+_EXTENDED_S3: Final = "Destinations.0.ExtendedS3DestinationDescription"
+_EXTENDED_S3_PROPERTY: Final = ("ExtendedS3DestinationConfiguration",)
+
+
+def _read_undeclared_backup_mode(context: ResourceRead) -> Any:
+    if context.get("props.HttpEndpointDestinationConfiguration.S3BackupMode") is not ABSENT:
+        return ABSENT
+    return context.get("Destinations.0.HttpEndpointDestinationDescription.S3BackupMode")
+
+
+def _convert_encryption(settings: Mapping[str, Any]) -> Any:
+    if settings.get("Status") == "DISABLED":
+        return {}
+    return pick("KeyARN", "KeyType")(settings)
+
+
 DELIVERY_STREAM = ResourceType(
     name="AWS::KinesisFirehose::DeliveryStream",
     attributes={"Arn": build_arn_template("firehose", "deliverystream/{id}")},
@@ -147,6 +165,20 @@ DELIVERY_STREAM = ResourceType(
         ),
         build_tags_call("ListTagsForDeliveryStream", {"DeliveryStreamName": "{id}"}, "Tags"),
     ),
+    creation_marker="CreateTimestamp",
+    non_schema_fields={
+        "CustomTimeZone": WatchedField(
+            f"{_EXTENDED_S3}.CustomTimeZone", empty="UTC", derived_from=_EXTENDED_S3_PROPERTY
+        ),
+        "FileExtension": WatchedField(
+            f"{_EXTENDED_S3}.FileExtension", empty="", derived_from=_EXTENDED_S3_PROPERTY
+        ),
+        "HttpEndpointBackupMode": WatchedField(
+            _read_undeclared_backup_mode, derived_from=("HttpEndpointDestinationConfiguration",)
+        ),
+        "IcebergDestinationConfiguration": WatchedField("Destinations.0.IcebergDestinationDescription"),
+        "SnowflakeDestinationConfiguration": WatchedField("Destinations.0.SnowflakeDestinationDescription"),
+    },
     properties={
         "AmazonOpenSearchServerlessDestinationConfiguration": Prop(
             read=_build_destination_reader("AmazonOpenSearchServerless")
@@ -157,7 +189,7 @@ DELIVERY_STREAM = ResourceType(
         ),
         f"Amazonopensearchservice{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "DeliveryStreamEncryptionConfigurationInput": Prop(
-            pick("KeyARN", "KeyType"), response_path="DeliveryStreamEncryptionConfiguration", empty={}
+            _convert_encryption, response_path="DeliveryStreamEncryptionConfiguration", empty={}
         ),
         "DeliveryStreamName": Prop(),
         "DeliveryStreamType": Prop(),

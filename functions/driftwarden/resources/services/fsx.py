@@ -12,6 +12,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, s
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside, downgrades
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import ListWrite, TagWrite, Write
 
 _COMMON_FIELDS: Final = (
@@ -235,6 +236,12 @@ FILE_SYSTEM = ResourceType(
             when=stack_expects(_ROOT_VOLUME),
         ),
     ),
+    non_schema_fields={
+        "LustreLogConfiguration": WatchedField(
+            "LustreConfiguration.LogConfiguration", derived_from=("LustreConfiguration",)
+        ),
+        "RootSquashConfiguration": WatchedField("LustreConfiguration.RootSquashConfiguration", empty={}),
+    },
     properties={
         "FileSystemType": Prop(),
         "FileSystemTypeVersion": Prop(

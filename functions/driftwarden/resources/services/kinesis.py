@@ -191,6 +191,7 @@ STREAM = ParentType(
     ),
     children=_STREAM_CHILDREN,
     derived_from={"ShardCount": ("StreamModeDetails",)},
+    creation_marker="StreamCreationTimestamp",
     properties={
         "DesiredShardLevelMetrics": Prop(
             _flatten_metrics,

@@ -28,6 +28,7 @@ from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import WatchedField, watch_additions
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write
 
 _NOT_FOUND = ("NotFoundException",)
@@ -185,6 +186,14 @@ KEY = ParentType(
     ),
     children=_KEY_CHILDREN,
     derived_from={"RotationPeriodInDays": ("EnableKeyRotation",)},
+    non_schema_fields={
+        "KeyMaterialDeleted": WatchedField(
+            lambda read: read.get("KeyState") == "PendingImport", safe=(False,)
+        ),
+        "KeyMaterialValidTo": WatchedField("ValidTo", empty="", safe=("",)),
+        "PrimaryRegion": WatchedField("MultiRegionConfiguration.PrimaryKey.Region"),
+        "ReplicaRegions": watch_additions("MultiRegionConfiguration.ReplicaKeys", "Region"),
+    },
     properties={
         "Description": Prop(empty="", never_defaulted=True, write=_KEY_DESCRIPTION, evidence=RECORDED),
         "EnableKeyRotation": Prop(
@@ -242,6 +251,7 @@ ALIAS = ResourceType(
         ),
     ),
     batches=(BatchRead("ListAliases", {}, items_path="Aliases", item_name="AliasName", paginate=True),),
+    creation_marker="CreationDate",
     properties={
         "AliasName": Prop(),
         "TargetKeyId": Prop(

@@ -212,6 +212,7 @@ LOG_GROUP = ParentType(
     ),
     children=_LOG_GROUP_CHILDREN,
     uncaptured=("ResourcePolicyDocument",),
+    creation_marker="creationTime",
     properties={
         "BearerTokenAuthenticationEnabled": Prop(
             empty=False,

@@ -16,6 +16,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import watch_elements
 
 
 def _build_bucket_arn(context: ResourceRead) -> Any:
@@ -98,6 +99,13 @@ DIRECTORY_BUCKET = ResourceType(
         "LifecycleConfiguration",
         "MetricsConfigurations",
     ),
+    non_schema_fields={
+        "InventoryEncryption": watch_elements(
+            "InventoryConfigurations",
+            "Destination.S3BucketDestination.Encryption",
+            derived_from=("InventoryConfigurations",),
+        )
+    },
     properties={
         "BucketEncryption": Prop(
             wrap_items("ServerSideEncryptionConfiguration", rules.encryption_rule),

@@ -95,6 +95,7 @@ TABLE_BUCKET = ResourceType(
         "ReplicationConfiguration",
         "UnreferencedFileRemoval",
     ),
+    creation_marker="tableBucketId",
     properties={
         "EncryptionConfiguration": Prop(
             pick(KMSKeyArn="kmsKeyArn", SSEAlgorithm="sseAlgorithm"), response_path="EncryptionConfiguration"
@@ -132,6 +133,7 @@ NAMESPACE = ResourceType(
     not_found_codes=_NOT_FOUND,
     # A namespace has only identifying properties, so this call just checks that it exists.
     calls=(Call("GetNamespace", _build_namespace_request),),
+    creation_marker="namespaceId",
     properties={"Namespace": Prop(response_path="id.1"), "TableBucketARN": Prop(response_path="id.0")},
 )
 
@@ -196,6 +198,7 @@ TABLE = ResourceType(
         ),
     ),
     uncaptured=("Compaction", "SnapshotManagement"),
+    creation_marker="createdAt",
     properties={
         "Compaction": Prop(
             _build_maintenance_converter(_COMPACTION, TargetFileSizeMB="targetFileSizeMB"),

@@ -43,6 +43,7 @@ VECTOR_BUCKET = ResourceType(
             "ListTagsForResource", {"resourceArn": "{main.vectorBucket.vectorBucketArn}"}, "tags", _NOT_FOUND
         ),
     ),
+    creation_marker="creationTime",
     properties={
         "EncryptionConfiguration": Prop(
             _convert_encryption, response_path="vectorBucket.encryptionConfiguration"

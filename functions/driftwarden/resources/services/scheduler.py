@@ -19,6 +19,7 @@ from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, Write
 
 _DEFAULT_GROUP = "default"
@@ -67,6 +68,10 @@ SCHEDULE = ResourceType(
     attributes={"Arn": build_arn_template("scheduler", "schedule/{props.GroupName=default}/{id}")},
     not_found_codes=("ResourceNotFoundException",),
     calls=(Call("GetSchedule", {"Name": "{id}", "GroupName": _get_declared_group}),),
+    creation_marker="CreationDate",
+    non_schema_fields={
+        "ActionAfterCompletion": WatchedField("ActionAfterCompletion", empty="NONE", safe=("NONE",)),
+    },
     properties={
         "Description": Prop(write=_SCHEDULE),
         "EndDate": Prop(iso_time, write=_SCHEDULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ResourceState
+from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import Child, DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
@@ -15,12 +16,13 @@ from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, removes_keyed_elements
+from driftwarden.resources.spec.watched import WatchedField, watch_additions
 from driftwarden.resources.spec.writes import ListWrite, Recreation, TagWrite, Write
 
 
@@ -77,6 +79,24 @@ _SECRET_CHILDREN = (
     ),
 )
 
+
+def _read_rotation(context: ResourceRead) -> Any:
+    """Return the rotation settings, or ABSENT if rotation is off."""
+    if not context.get("RotationEnabled", False):
+        return ABSENT
+    rules = dict(context.get("RotationRules", {}))
+    if "ScheduleExpression" in rules:
+        # It is calculated again after each rotation (RotationRulesType reference).
+        rules.pop("AutomaticallyAfterDays", None)
+    names = (
+        "RotationEnabled",
+        "RotationLambdaARN",
+        "ExternalSecretRotationMetadata",
+        "ExternalSecretRotationRoleArn",
+    )
+    return {name: context.get(name, None) for name in names} | {"RotationRules": rules}
+
+
 SECRET = ParentType(
     name="AWS::SecretsManager::Secret",
     deploy_inputs=("GenerateSecretString",),
@@ -84,6 +104,15 @@ SECRET = ParentType(
     not_found_codes=("ResourceNotFoundException",),
     children=_SECRET_CHILDREN,
     calls=(Call("DescribeSecret", {"SecretId": "{id}"}, status_path="DeletedDate"),),
+    non_schema_fields={
+        "CrossAccountReplicas": watch_additions("CrossAccountReplicas"),
+        "Rotation": WatchedField(
+            _read_rotation,
+            empty={},
+            owned_by=attached_by("AWS::SecretsManager::RotationSchedule", "SecretId"),
+            set_by=("RotateSecret",),
+        ),
+    },
     properties={
         "Description": Prop(empty="", never_defaulted=True, write=_SECRET, evidence=RECORDED),
         "KmsKeyId": Prop(

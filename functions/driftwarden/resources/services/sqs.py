@@ -94,6 +94,7 @@ QUEUE = ParentType(
         "SqsManagedSseEnabled": ("KmsMasterKeyId",),
         "KmsDataKeyReusePeriodSeconds": ("KmsMasterKeyId",),
     },
+    creation_marker="CreatedTimestamp",
     properties={
         "ContentBasedDeduplication": Prop(flag, write=_ATTRIBUTES, unset=False),
         "DeduplicationScope": _build_fifo_prop("DeduplicationScope", unset="queue"),

@@ -72,6 +72,7 @@ STATE_MACHINE = ResourceType(
             ("ResourceNotFound", "StateMachineDoesNotExist"),
         ),
     ),
+    creation_marker="creationDate",
     properties={
         "Definition": replace(_DEFINITION, convert=json_document, alternate="DefinitionString"),
         "DefinitionString": replace(_DEFINITION, response_path=None, alternate="Definition"),

@@ -40,6 +40,7 @@ class _ResourceContext(Protocol):
 class ResourceRead(_ResourceContext, Protocol):
     """Context for reading one resource: its state entry, the responses so far, and API access."""
 
+    responses: dict[str, Any]
     policy_copies: Mapping[str, Any]
     skipped_targets: frozenset[str]
 

@@ -37,6 +37,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.watched import CREATION_MARKER, WatchedField, watch_creation
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, Recreation, order_writes
 
 
@@ -74,8 +75,10 @@ class ResourceType:
         not_found_codes: Error codes that mean the resource does not exist. Write an ambiguous code as `Code:
             message prefix`.
         optional_read: Why a denied read is a permanent gap rather than a failure.
-        non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
-            With Cloud Control, the properties are under `model`.
+        non_schema_fields: The watched fields by name: those that a person can edit, but that are not in
+            the schema (see `watched.py`). With Cloud Control, the properties are under `model`.
+        creation_marker: For a type that can be recreated under its id, the response path of an id or a time
+            that is new then. It is added to `non_schema_fields`.
         read_formats: Format numbers by property, or `*` for all. Raise one when the reader's output changes
             for the same responses, so that snapshots capture that property again. The default is 0.
 
@@ -147,7 +150,8 @@ class ResourceType:
     cloud_control_if: tuple[str, ...] = ()
     not_found_codes: tuple[str, ...] = ()
     optional_read: str = ""
-    non_schema_fields: Mapping[str, str] = field(default_factory=dict)
+    non_schema_fields: Mapping[str, WatchedField] = field(default_factory=dict)
+    creation_marker: str = ""
     read_formats: Mapping[str, int] = field(default_factory=dict)
 
     # Comparing
@@ -186,6 +190,10 @@ class ResourceType:
     def __post_init__(self) -> None:
         if self.has_reader and not self.service:
             object.__setattr__(self, "service", self.name.split("::")[1].lower())
+
+        if self.creation_marker:
+            marker = {CREATION_MARKER: watch_creation(self.creation_marker)}
+            object.__setattr__(self, "non_schema_fields", {**self.non_schema_fields, **marker})
 
         derived = {}
         for expansion in self.expansions:

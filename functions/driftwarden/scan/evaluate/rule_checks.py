@@ -18,7 +18,7 @@ from driftwarden.core.formatting.names import find_similar
 from driftwarden.core.formatting.paths import format_path, matches_segment
 from driftwarden.core.model import Path, ResourceState, Severity, SeverityLevel
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule
-from driftwarden.resources.registry import find_parent_type, get_declaration
+from driftwarden.resources.registry import find_parent_type, get_declaration, list_watched_names
 from driftwarden.resources.schema import get_schema
 
 _PAIR_FIELDS = ("Value", "value", "TagValue", "PropagateAtLaunch")
@@ -129,9 +129,9 @@ def _find_element_problem(type_name: str, path: Path) -> str:
 
 
 def _list_property_names(type_name: str) -> list[str]:
-    names = list(get_property(type_name, ()).shape.properties)
+    names = [*get_property(type_name, ()).shape.properties, *list_watched_names(type_name)]
     if spec := get_declaration(type_name):
-        names += [*spec.properties, *spec.non_schema_fields, *spec.defined_children]
+        names += [*spec.properties, *spec.defined_children]
     if parent := find_parent_type(type_name):
         names += [collection.name for collection in parent.children]
     return names

@@ -62,8 +62,16 @@ def list_unmodeled_gaps(context: ReadContext) -> Iterator[Gap]:
 
 def _find_response_shape(context: ReadContext, name: str) -> Any:
     """Return a property's response shape, ABSENT if the model lacks it, or None if that is unknown."""
+    return _find_path_shape(context, context.spec.get_response_path(name), name)
+
+
+def is_unmodeled_path(context: ReadContext, path: str) -> bool:
+    """Return whether the service model lacks the field at a response path."""
+    return bool(context.spec.calls) and _find_path_shape(context, path, "") is ABSENT
+
+
+def _find_path_shape(context: ReadContext, path: str, name: str) -> Any:
     calls = {call.result_key or "main": call for call in context.spec.calls}
-    path = context.spec.get_response_path(name)
     head, _, rest = path.partition(".")
     if head in ("id", "props", "region", "account", "partition"):
         return None  # The value does not come from a response.

@@ -11,5 +11,6 @@
 
 `jobs.py` does that for many resources at once. Later steps of a scan use the other modules: `code.py` checks
 the code of functions, `secret_sources.py` finds more secrets to mask, `rating.py` gives a difference its
-severity, and `hashing.py` makes values safe to store.
+severity, `watched.py` reads the fields that only a snapshot compares, and `hashing.py`
+makes values safe to store.
 """

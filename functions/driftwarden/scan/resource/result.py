@@ -16,10 +16,11 @@ from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.model import NotComparedCause, Outcome, Path, Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import RedactedPath
-from driftwarden.resources.registry import find_recreation
+from driftwarden.resources.registry import find_recreation, list_watched_names
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.resource.additions import Addition, ScannedChildren
 from driftwarden.scan.resource.hashing import is_hashed, to_display_value
+from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.secrets import ResolvedBaseline, build_finding
 from driftwarden.secrets.findings import mask_path
 
@@ -37,6 +38,7 @@ class ResourceScanResult:
         record: The resource's state, with the expected values as its baseline (see `expected.py`).
         findings: The redacted `differences`, in the same order.
         pending_differences: The differences that end when AWS applies its pending values (see `pending.py`).
+        watched: The response fields that no template property describes.
         copies: For a policy with several targets, the result of comparing each copy, by target.
         duplicate_paths: The lists that differ only by children which are also reported as additions.
         used_prefetch: Whether the result relies on prefetched or inferred responses.
@@ -62,6 +64,7 @@ class ResourceScanResult:
     live: Properties | None = field(default=None, repr=False)
     read_context: ReadContext | None = field(default=None, repr=False)
     children: ScannedChildren | None = field(default=None, repr=False)
+    watched: WatchedValues | None = field(default=None, repr=False)
     copies: Mapping[str, ResourceScanResult] = field(default_factory=dict, repr=False)
     duplicate_paths: frozenset[Path] = frozenset()
     used_prefetch: bool = False
@@ -124,6 +127,8 @@ class ResourceScanResult:
 
         prop = get_property(resource_type, path)
         is_setting = path[0] in prop.rules.schema.root.properties and not prop.read_only
+        if path[0] in list_watched_names(resource_type):
+            return False  # No write is declared for a watched field.
         if not is_setting or path not in (change.path for change in self.snapshot_changes):
             return False
 

@@ -62,6 +62,7 @@ from driftwarden.scan.resource.result import (
 )
 from driftwarden.scan.resource.rotation import rate_rotated_copies
 from driftwarden.scan.resource.schedules import find_added_schedules
+from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.secrets import ReferenceResolver, ResolvedBaseline, register_live_secrets, resolve_baseline
 from driftwarden.secrets.moved import mask_moved_secrets
 from driftwarden.secrets.required_reads import NOT_READ_YET
@@ -116,7 +117,7 @@ class ResourceScanner:
         result = self.scan_resource(record, prefetched)
         if not result.differences:
             result = replace(result, resolved_baseline=None, live=None)
-        return replace(result, read_context=None, children=None)
+        return replace(result, read_context=None, children=None, watched=None)
 
     def scan_resource(
         self, record: ResourceState, prefetched: PrefetchedResponses | None = None
@@ -283,6 +284,7 @@ class ResourceScanner:
             secret_values=secret_values,
             live=compared.live,
             read_context=read_context,
+            watched=WatchedValues(read_context, self.context),
             decisions=compared.decisions,
             code_hash=read_context.get("main.CodeSha256", ""),
         )

@@ -11,7 +11,8 @@ load the hashes of known secrets (`secret_hashes.py`), and then run `diff.py` fo
 2. Compare (`read_comparison.py`) the undeclared values with the capture (`capture_comparison.py`), and the
    values that we cannot resolve with their hashes (`hidden_changes.py`, `hidden_policies.py`).
 3. Set aside what a deploy changed (`side_effect_filter.py`, `side_effects.py`), or a failed one left
-   (`failed_stacks.py`), and what AWS is still applying (`pending.py`).
+   (`failed_stacks.py`), what AWS is still applying (`pending.py`), and what this release reads for the first
+   time (`new_reads.py`).
 4. Decide whether the findings of earlier scans are still open (`open_findings/`).
 5. Record what the next scan needs (`updates.py`, `acceptances.py`, `correct_values.py`).
 

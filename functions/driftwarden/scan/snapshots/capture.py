@@ -43,10 +43,8 @@ def read_capture(result: ResourceScanResult, record: ResourceState) -> dict[str,
     undeclared = _drop_managed(root, drop_declared(values, declared), declared)
 
     # Some values are no CloudFormation property, such as a function's `CodeSha256`.
-    if read := result.read_context:
-        for name, path in read.spec.non_schema_fields.items():
-            if (value := read.get(path)) is not ABSENT:
-                undeclared[name] = value
+    if result.watched:
+        undeclared |= result.watched.values
     return undeclared
 
 

@@ -21,8 +21,10 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
+from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.scan.snapshots.capture import get_template_values, is_captured_by_scanner, read_capture
 from driftwarden.scan.snapshots.capture_merge import CaptureMerger
 from driftwarden.secrets import MASK
@@ -57,12 +59,28 @@ class CaptureComparison:
         root = get_root_context(record.resource_type)
         merger = CaptureMerger(record, result.live or {}, encoder, context)
         self._expected = merger.merge(root, self._stored, self._current, get_template_values(result, record))
+        self._watched_names: set[str] = set()
+        if result.watched:
+            self._merge_watched(result.watched)
+
+    def _merge_watched(self, watched: WatchedValues) -> None:
+        """Decide about the watched fields by their declarations, since the schema lacks them."""
+        # What one reader watches can be an ordinary property in Cloud Control's response.
+        self._watched_names = (
+            list_watched_names(self._record.resource_type) - (self._result.live or {}).keys()
+        )
+        for name in self._watched_names:
+            stored = self._encoder.restore(self._stored.get(name, ABSENT), self._current.get(name, ABSENT))
+            self._expected = replace_value(self._expected, (name,), watched.merge(name, stored))
 
     def iter_changes(self) -> Iterator[Difference]:
         """Yield the differences from the capture. Their secrets are hashed."""
+        if self._result.watched:
+            yield from self._iter_watched_changes(self._result.watched)
         differing = iter_differing_paths(self._expected, self._current, ())
         # `find_hidden_changes` follows a value that became unknown, as when its S3 object expired.
         paths = [path for path in differing if get_value(self._current, path) is not UNKNOWN]
+        paths = [path for path in paths if path[0] not in self._watched_names]
         if not paths:
             return
 
@@ -81,6 +99,15 @@ class CaptureComparison:
                 if before is None:
                     before = ABSENT
                 yield self._encoder.encode_difference(replace(item, expected=before))
+
+    def _iter_watched_changes(self, watched: WatchedValues) -> Iterator[Difference]:
+        for name in sorted(self._watched_names):
+            expected = self._expected.get(name, ABSENT)
+            live = self._current.get(name, ABSENT)
+            if live is not UNKNOWN and expected != live:
+                is_foreign = watched.check_other_stacks(name)
+                item = Difference(path=(name,), expected=expected, live=live, is_foreign=is_foreign)
+                yield self._encoder.encode_difference(item)
 
     def iter_decisions(self, earlier: Properties) -> Iterator[Decision]:
         """Yield a decision for each value that is as in the capture that an earlier scan stored."""

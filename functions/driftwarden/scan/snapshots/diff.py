@@ -44,6 +44,7 @@ from driftwarden.scan.snapshots.failed_stacks import (
     identify_failure,
     select_snapshot,
 )
+from driftwarden.scan.snapshots.new_reads import NewReadAdopter
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import OriginFinder
 from driftwarden.scan.snapshots.outdated_values import mark_outdated_values
@@ -111,7 +112,8 @@ class SnapshotDiffer:
         origins = OriginFinder(self._rater)
         stored = self._follow_pending(result, stored, origins).adopt_applied(result)
         builder = ExpectedValuesBuilder(self.scanner, self.findings, origins, self.now)
-        expected = builder.build(result, stored, encoder)
+        adopter = NewReadAdopter(self._rater, self.findings)
+        expected = adopter.reject_critical(result, builder.build(result, stored, encoder))
 
         comparison = ReadComparison(result, expected, self.scanner, self.findings, origins)
         if comparison.needs_rescan():
@@ -122,6 +124,7 @@ class SnapshotDiffer:
 
         earlier = _get_deployment(stored)
         compared = comparison.compare(earlier, self.now, saves_snapshots=self.saves_snapshots)
+        compared, expected = adopter.adopt(compared, expected)
         if self._is_changing(result):  # These values must not become expected.
             return ResourceDiff(compared.result, stored or create_snapshot(self.now))
 

@@ -86,6 +86,15 @@ class OpenFinding(ExtensibleModel):
     expected: Any = None
 
 
+class AdoptedValue(ExtensibleModel):
+    """An undeclared value or child that existed when a release first read it (see `new_reads.py`)."""
+
+    key_fields = ("path",)
+
+    path: StoredPath
+    hash: str
+
+
 class StackOperation(ExtensibleModel):
     """When a CloudFormation deployment ran, and the ARN of its service role, if any."""
 
@@ -191,6 +200,8 @@ class ResourceSnapshot(ExtensibleModel):
         pending: The values that a deploy set and AWS has not applied yet, by property (see `pending.py`).
         origins: The reasons that `explain` prints.
         failure: Set while the last deploy is a failed one.
+        adopted: The values that are no finding while they stay the same.
+        unread_names: The new properties and child collections that no scan could read yet.
     """
 
     captured_at: str = Field(pattern=r"^\d{4}-[\d:TZ-]+$")
@@ -205,6 +216,8 @@ class ResourceSnapshot(ExtensibleModel):
     pending: dict[str, Any] = Field(default={})
     origins: tuple[RecordedOrigin, ...] = ()
     failure: FailureSnapshot | None = None
+    adopted: tuple[AdoptedValue, ...] = ()
+    unread_names: tuple[str, ...] = ()
 
 
 class StackSnapshot(VersionedModel):

@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from driftwarden.core.findings import Kind, Source
+from driftwarden.core.model import Path
 from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -131,11 +132,21 @@ class ReadComparison:
         changes = tuple(
             replace(item, kind=Kind.UNDECLARED, source=Source.SNAPSHOT, since=since, revertible=False)
             for item in self._capture.iter_changes()
+            if overlaps(item.path, open_paths) or not self._is_in_use_by_deploy(item.path)
         )
         for item in changes:
             if not overlaps(item.path, (other.path for other in differences)):
                 differences.append(item)
         return replace(result, differences=tuple(differences), snapshot_changes=changes)
+
+    def _is_in_use_by_deploy(self, path: Path) -> bool:
+        """Return whether a running deploy changes a watched field for a while, as a rolling update does."""
+        state = self._scanner.state
+        watched = self._result.watched
+        if state.is_stable or state.failed_operation or watched is None:
+            return False
+        field = watched.fields.get(str(path[0]))
+        return field is not None and field.is_used_by_deploys
 
     def _add_decisions(
         self, result: ResourceScanResult, earlier: DeploymentSnapshot | None

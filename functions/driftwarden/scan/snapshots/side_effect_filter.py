@@ -115,6 +115,9 @@ class SideEffectFilter:
         """Return whether AWS can derive such a change. It derives no code, secret or weaker protection."""
         if change.path == (CODE_HASH,) or is_hashed([change.expected, change.live]):
             return False
+        field = result.watched and result.watched.fields.get(str(change.path[0]))
+        if field and field.owned_by:
+            return False  # A deploy sets it through another resource, whose writes the search does not cover.
         # A protection was weakened if the change is high and undoing it is low. Replacing a parameter group,
         # for example, is high in both directions.
         undo = replace(change, expected=change.live, live=change.expected, unhashed=None)

@@ -16,11 +16,13 @@ from typing import Any
 from driftwarden.compare.blocks import is_false_or_empty
 from driftwarden.compare.elements import get_property, has_elements
 from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
-from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import CREATION_MARKER
 from driftwarden.scan.snapshots.document import DeploymentSnapshot
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.digests import digest_value
@@ -39,11 +41,18 @@ class TemplateChange:
         spec = get_declaration(resource_type) or ResourceType(name=resource_type)
         redeclared = _find_changed_keys(old.declarations, new.declarations)
         derived = {name for name, sources in spec.derived_from.items() if redeclared.intersection(sources)}
+        for name, field in spec.non_schema_fields.items():
+            if redeclared.intersection((name, *field.derived_from)):
+                derived.add(name)
+        if redeclared & _list_replacing_properties(spec):
+            derived.add(CREATION_MARKER)
         aliases = {alias for name in redeclared for alias in get_aliases(resource_type, name)}
         self.changed_properties = redeclared.union(derived, aliases)
 
         no_longer_declared = old.declarations.keys() - new.declarations.keys()
-        self.overwritten_properties = no_longer_declared | derived.intersection(spec.non_schema_fields)
+        self.overwritten_properties = no_longer_declared | derived.intersection(
+            list_watched_names(resource_type)
+        )
 
         self._resource_type = resource_type
         self._old_fields = old.declared_fields
@@ -157,6 +166,18 @@ def _is_reset(prop: PropertyContext, value: Any, live: Properties) -> bool:
     if default is ABSENT:
         return is_false_or_empty(value)
     return value in (default, prop.spec.reset_value)
+
+
+def _list_replacing_properties(spec: ResourceType) -> set[str]:
+    """Return the properties whose change can make a deploy replace the resource under the same id.
+
+    Some Cloud Control handlers update a resource by creating a new version, so there any property counts.
+    """
+    schema = get_type_rules(spec.name).schema
+    if not spec.has_reader:
+        return set(schema.root.properties)
+    paths = (*schema.create_only, *schema.conditional_create_only)
+    return {*spec.cdkd_replaces, *(path[0] for path in paths)}
 
 
 def _find_changed_keys(old: Mapping[str, str], new: Mapping[str, str]) -> set[str]:

@@ -15,6 +15,7 @@ from driftwarden.compare.severity.rules import (
     monitoring,
     network,
     public,
+    watched,
 )
 from driftwarden.core.model import Path
 
@@ -26,6 +27,7 @@ RULES: Final = (
     *monitoring.RULES,
     *data.RULES,
     *behaviour.RULES,
+    *watched.RULES,
     *cosmetic.RULES,
 )
 

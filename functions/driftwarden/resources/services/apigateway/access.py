@@ -23,6 +23,7 @@ from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.watched import WatchedField
 
 _ACCOUNT = build_patch_write("UpdateAccount", {})
 
@@ -50,6 +51,9 @@ AUTHORIZER = ResourceType(
     camel_case_api=True,
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetAuthorizer", {"restApiId": REST_API, "authorizerId": "{id}"}),),
+    non_schema_fields={
+        "JwtConfiguration": WatchedField("jwtConfiguration", empty={}),
+    },
     properties={
         "AuthType": Prop(write=_AUTHORIZER),
         "AuthorizerCredentials": Prop(empty="", write=_AUTHORIZER),

@@ -20,6 +20,7 @@ from driftwarden.resources.services.apigateway.shared import (
     build_arn,
     build_patch_write,
 )
+from driftwarden.resources.spec.attached_values import build_web_acl_field
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import (
     capitalize_keys,
@@ -29,10 +30,11 @@ from driftwarden.resources.spec.converters import (
     to_request_value,
 )
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, TagWrite
 
 _LOG: Final = pick(DestinationArn="destinationArn", Format="format")
@@ -60,6 +62,12 @@ def _remove_method_settings(update: ResourceUpdate, request: dict[str, Any]) -> 
 _REMOVE_METHOD_SETTINGS = replace(_STAGE, body=RequestBody.CUSTOM, finalize_request=_remove_method_settings)
 
 
+def _list_open_caches(context: ResourceRead) -> list[str]:
+    """List the methods for which any client can invalidate the cache (MethodSetting reference)."""
+    settings = context.get("methodSettings", {})
+    return [key for key, item in settings.items() if item.get("requireAuthorizationForCacheControl") is False]
+
+
 STAGE = ParentType(
     name="AWS::ApiGateway::Stage",
     console_page="apigateway/main/apis/{props.RestApiId}/stages?api={props.RestApiId}",
@@ -67,6 +75,11 @@ STAGE = ParentType(
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetStage", {"restApiId": REST_API, "stageName": "{id}"}),),
     uncaptured=("Tags",),
+    creation_marker="createdDate",
+    non_schema_fields={
+        "WebAclArn": build_web_acl_field("webAclArn"),
+        "UnauthorizedCacheControl": WatchedField(_list_open_caches, empty=[], safe=([],)),
+    },
     properties={
         "AccessLogSetting": Prop(
             _LOG,

@@ -146,6 +146,7 @@ STAGE = ResourceType(
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetStage", _STAGE_ID_PARAMS),),
     uncaptured=("Tags",),
+    creation_marker="CreatedDate",
     properties={
         "AccessLogSettings": Prop(
             dependent_actions=LOG_DELIVERY,

@@ -9,6 +9,7 @@ from driftwarden.core.credential_ids import hash_credential_id
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.attached_values import build_web_acl_field
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,
@@ -155,6 +156,9 @@ GRAPHQL_API = ParentType(
         ),
     ),
     children=_API_CHILDREN,
+    non_schema_fields={
+        "WebAclArn": build_web_acl_field("wafWebAclArn"),
+    },
     properties={
         "AdditionalAuthenticationProviders": Prop(
             capitalize_keys(), write=_API, never_defaulted=True, evidence=SCHEMA_DESCRIPTION

@@ -28,6 +28,7 @@ from driftwarden.resources.services.autoscaling.updates import (
     update_attachments,
     update_metrics,
 )
+from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -36,6 +37,7 @@ from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.iam_actions import INSTANCE_LAUNCH
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
@@ -46,6 +48,7 @@ from driftwarden.resources.spec.warnings import (
     decreases,
     removes_elements,
 )
+from driftwarden.resources.spec.watched import WatchedField, select_fields, watch_additions
 from driftwarden.resources.spec.writes import CustomWrite, ListWrite, Write
 
 _NOT_FOUND_CODES = ("ValidationError: AutoScalingGroup name not found",)
@@ -128,6 +131,14 @@ _TAG = CustomWrite(update_tags, ("CreateOrUpdateTags", "DeleteTags"))
 
 _ATTACHED_IDS = Prop(empty=[], write=_ATTACH, warn=_DETACH_WARNING, owned_by=find_traffic_source_ids)
 
+
+def _read_warm_pool(context: ResourceRead) -> Any:
+    pool = context.get("WarmPoolConfiguration", {})
+    if pool.get("Status") == "PendingDelete":
+        return ABSENT
+    return select_fields(pool, "InstanceReusePolicy", "MaxGroupPreparedCapacity", "MinSize", "PoolState")
+
+
 AUTO_SCALING_GROUP = ParentType(
     name="AWS::AutoScaling::AutoScalingGroup",
     deploy_inputs=("InstanceId", "SkipZonalShiftValidation"),
@@ -178,6 +189,17 @@ AUTO_SCALING_GROUP = ParentType(
     children=GROUP_CHILDREN,
     derived_from={"AvailabilityZones": ("VPCZoneIdentifier",), "DesiredCapacity": ("MinSize", "MaxSize")},
     uncaptured=("LaunchConfigurationName", "NotificationConfiguration", "PlacementGroup"),
+    creation_marker="CreatedTime",
+    non_schema_fields={
+        # A rolling update suspends the processes that its `UpdatePolicy` lists.
+        "SuspendedProcesses": watch_additions("SuspendedProcesses", "ProcessName", is_used_by_deploys=True),
+        "WarmPool": WatchedField(
+            _read_warm_pool,
+            empty={},
+            owned_by=attached_by("AWS::AutoScaling::WarmPool", "AutoScalingGroupName"),
+            set_by=("PutWarmPool",),
+        ),
+    },
     properties={
         "AutoScalingGroupName": Prop(),
         "AvailabilityZoneDistribution": Prop(write=_GROUP),

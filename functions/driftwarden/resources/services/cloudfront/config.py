@@ -96,6 +96,13 @@ _ORIGIN: Final = chain(
 )
 
 
+def _read_logging(logging: Mapping[str, Any]) -> Mapping[str, Any]:
+    """A template has no `Enabled` flag, so a bucket that gets no logs must not count as a destination."""
+    if logging.get("Enabled") is False and logging.get("Bucket"):
+        return {**logging, "Bucket": ""}
+    return logging
+
+
 def _read_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
     renamed = rename_fields({"Items": "Locations"})(restriction)
     return _drop_field(renamed, "Quantity")
@@ -119,6 +126,7 @@ CONFIG: Final = chain(
         CacheBehaviors=_unwrap_items(_BEHAVIOR),
         CustomErrorResponses=_unwrap_items(),
         DefaultCacheBehavior=_BEHAVIOR,
+        Logging=Converter(read=_read_logging, write=as_is),
         Origins=_unwrap_items(_ORIGIN),
         Restrictions=convert_fields(GeoRestriction=_RESTRICTION),
         ViewerCertificate=rename_fields(

@@ -18,6 +18,7 @@ from driftwarden.resources.services.cognito.mfa_writes import (
 from driftwarden.resources.services.cognito.pool_writes import (
     UPDATE_POOL,
 )
+from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import (
     ParentType,
 )
@@ -30,6 +31,7 @@ from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, ref
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import TagWrite
 
 _RECOVERY = [{"Priority": 1, "Name": "verified_email"}, {"Priority": 2, "Name": "verified_phone_number"}]
@@ -53,6 +55,16 @@ def _find_federation_attribute(record: ResourceState, stack: SiblingLookup) -> I
     for provider in stack.find_by_type("AWS::Cognito::UserPoolIdentityProvider"):
         if refers_to(provider.properties.get("UserPoolId"), record):
             yield MatchByField("Name", "identities")
+
+
+def _watch_domain(path: str) -> WatchedField:
+    owned_by = attached_by("AWS::Cognito::UserPoolDomain", "UserPoolId", "Domain")
+    return WatchedField(path, empty="", owned_by=owned_by, set_by=("CreateUserPoolDomain",))
+
+
+def _is_registration_off(settings: Any) -> bool:
+    """Match dynamic client registration that is off, as when Cognito starts to return the setting."""
+    return str(settings.get("EnableStatus")).upper() == "DISABLED"
 
 
 USER_POOL = ParentType(
@@ -79,6 +91,12 @@ USER_POOL = ParentType(
         "EmailVerificationSubject": ("VerificationMessageTemplate",),
         "SmsVerificationMessage": ("VerificationMessageTemplate",),
         "WebAuthnFactorConfiguration": ("EnabledMfas", "MfaConfiguration"),
+    },
+    non_schema_fields={
+        "AcrConfiguration": WatchedField("AcrConfiguration"),
+        "CustomDomain": _watch_domain("CustomDomain"),
+        "DcrConfiguration": WatchedField("DcrConfiguration", empty={}, is_automatic=_is_registration_off),
+        "Domain": _watch_domain("Domain"),
     },
     properties={
         "AccountRecoverySetting": Prop(

@@ -71,6 +71,8 @@ def read_auto_scaling(context: ResourceRead, direction: Direction, index: str, r
         not_configured_codes=_NO_SCALING,
         region=region,
     )
+    # The type's watched field `SuspendedScaling` reads these.
+    context.responses.setdefault("targets", []).extend(_get_or_empty(targets, "ScalableTargets"))
     limits = pick("MinCapacity", "MaxCapacity")(_get_or_empty(targets, "ScalableTargets.0"))
     if "MinCapacity" not in limits or "MaxCapacity" not in limits:
         return {}
@@ -115,3 +117,14 @@ def read_local_capacity(context: ResourceRead, table: Mapping[str, Any]) -> dict
         **wrap_non_empty("ReadOnDemandThroughputSettings", units),
         **wrap_non_empty("GlobalSecondaryIndexes", indexes),
     }
+
+
+def list_suspended_scaling(context: ResourceRead) -> list[str]:
+    """List each suspended kind of scaling, after the table or index and the capacity that it concerns."""
+    suspended = []
+    for target in context.responses.get("targets", ()):
+        kinds = [kind for kind, is_suspended in target.get("SuspendedState", {}).items() if is_suspended]
+        suspended += [
+            f"{target.get('ResourceId')} {target.get('ScalableDimension')} {kind}" for kind in kinds
+        ]
+    return suspended

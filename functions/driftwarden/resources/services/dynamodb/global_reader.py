@@ -46,6 +46,7 @@ def read_global_table(context: ResourceRead) -> Mapping[str, Any]:
     if is_deleted_status(table.get("TableStatus")):
         raise ResourceDeletedError
 
+    context.responses["main"] = table
     replicas = _read_replicas(context, table)
 
     properties = pick("TableName", "KeySchema", "AttributeDefinitions")(table)

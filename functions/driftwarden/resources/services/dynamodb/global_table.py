@@ -6,6 +6,7 @@ from typing import Any
 
 from driftwarden.resources.services.dynamodb import changes, replicas, settings
 from driftwarden.resources.services.dynamodb.children import GLOBAL_TABLE_CHILDREN
+from driftwarden.resources.services.dynamodb.global_capacity import list_suspended_scaling
 from driftwarden.resources.services.dynamodb.global_reader import (
     read_global_table,
 )
@@ -21,6 +22,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import BUG_REPORT, NOT_IN_RESPONSE, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite
 
 
@@ -74,6 +76,8 @@ GLOBAL_TABLE = ParentType(
         Call("DescribeScalableTargets", service="application-autoscaling"),
         Call("DescribeScalingPolicies", service="application-autoscaling"),
     ),
+    non_schema_fields={"SuspendedScaling": WatchedField(list_suspended_scaling, safe=([],))},
+    creation_marker="TableId",
     custom_reader=read_global_table,
     retryable_codes=("LimitExceededException",),
     children=GLOBAL_TABLE_CHILDREN,

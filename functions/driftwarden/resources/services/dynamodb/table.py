@@ -19,6 +19,7 @@ from driftwarden.resources.services.dynamodb.warm_throughput import (
     resolve_index_warm_throughput,
     resolve_warm_throughput,
 )
+from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, number, pick, tag_list
@@ -33,6 +34,7 @@ from driftwarden.resources.spec.siblings import collect_identifiers, mapping_or_
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, removes_keyed_elements
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
 
 _provisioned = pick("ReadCapacityUnits", "WriteCapacityUnits")
@@ -137,6 +139,16 @@ _build_setting_call = partial(
     Call, params={"TableName": "{id}"}, not_configured_codes=settings.NOT_CONFIGURED
 )
 
+
+def _list_replica_regions(context: ResourceRead) -> list[str]:
+    regions = [item.get("RegionName") for item in context.get("Replicas", [])]
+    return [region for region in regions if region != context.region]
+
+
+_REPLICA_OWNERS: Final = attached_by("Custom::DynamoDBReplica", "TableName", "Region")
+"""The CDK's `replicationRegions` adds each replica with such a resource."""
+
+
 TABLE = ParentType(
     name="AWS::DynamoDB::Table",
     read_formats={"KinesisStreamSpecification": 1},
@@ -182,6 +194,13 @@ TABLE = ParentType(
         "WarmThroughput": ("BillingMode", "ProvisionedThroughput"),
     },
     uncaptured=("VectorIndexes",),
+    creation_marker="TableId",
+    non_schema_fields={
+        "DisassociationProtectionEnabled": WatchedField("DisassociationProtectionEnabled", safe=(True,)),
+        "Replicas": WatchedField(
+            _list_replica_regions, empty=[], owned_by=_REPLICA_OWNERS, set_by=("UpdateTable",)
+        ),
+    },
     properties={
         "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), write=_INDEX, evidence=TERRAFORM),
         "BillingMode": Prop(

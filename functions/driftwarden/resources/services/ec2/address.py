@@ -6,14 +6,17 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.core.model import ResourceState
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import Write
 
 
@@ -29,6 +32,28 @@ def _find_associated_instances(record: ResourceState, stack: SiblingLookup) -> I
 _TAGS: Final = replace(TAGS, params={"Resources": ["{id.1}"]})
 _ASSOCIATE: Final = Write("AssociateAddress", {"AllocationId": "{id.1}"})
 _DISASSOCIATE: Final = Write("DisassociateAddress", {"AssociationId": "{main.AssociationId}"})
+
+
+def _read_interface(context: ResourceRead) -> Any:
+    """Return the interface with the address, unless `InstanceId` shows it or an AWS service manages it."""
+    if context.get("InstanceId", "") or context.get("ServiceManaged", ""):
+        return ABSENT
+    return context.get("NetworkInterfaceId")
+
+
+def _find_address_users(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Match any interface if a resource refers to the address. Most create an interface of their own."""
+    users = stack.find_by_type(
+        "AWS::EC2::EIPAssociation",
+        "AWS::EC2::NatGateway",
+        "AWS::ElasticLoadBalancingV2::LoadBalancer",
+        "AWS::Transfer::Server",
+    )
+    names = set(record.physical_id.split("|"))
+    for other in users:
+        if names.intersection(iter_strings(other.properties)):
+            yield ALL_ELEMENTS
+
 
 ADDRESS = ResourceType(
     name="AWS::EC2::EIP",
@@ -50,6 +75,11 @@ ADDRESS = ResourceType(
     calls=(Call("DescribeAddresses", {"AllocationIds": ["{id.1}"]}, result_path="Addresses.0"),),
     batches=(build_id_batch("Addresses", "AllocationId", "allocation-id", "{id.1}"),),
     uncaptured=("Tags",),
+    non_schema_fields={
+        "NetworkInterfaceId": WatchedField(
+            _read_interface, empty="", safe=("",), derived_from=("InstanceId",), owned_by=_find_address_users
+        ),
+    },
     properties={
         "Domain": Prop(),
         "InstanceId": Prop(

@@ -15,6 +15,7 @@ from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DES
 from driftwarden.resources.spec.supplement import build_object_reader
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
+from driftwarden.resources.spec.watched import WatchedField
 
 _PRIVATE_ADDRESSES = Prop(
     kind=ComparisonKind.SET, evidence="PrivateIpAddressSpecification reference: the primary one is marked"
@@ -74,7 +75,7 @@ LAUNCH_TEMPLATE = ResourceType(
         "LaunchTemplateData.UserData": _NEVER_DEFAULTED,
         "VersionDescription": Prop(refuse=_RESTORE_VERSION),
     },
-    non_schema_fields={"DefaultVersion": "model.DefaultVersionNumber"},
+    non_schema_fields={"DefaultVersion": WatchedField("model.DefaultVersionNumber")},
 )
 
 

@@ -2,24 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
+from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.sources import CDKD_READER, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import watch_additions, watch_elements
 from driftwarden.resources.spec.writes import Recreation, Write
 
 _INTERNET_GATEWAY_NOT_FOUND_CODES = ("InvalidInternetGatewayID.NotFound",)
 _INTERNET_GATEWAYS = build_id_batch("InternetGateways", "InternetGatewayId", "internet-gateway-id", "{id.0}")
+
+
+def _find_declared_vpcs(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Yield the VPCs of declared attachments, and those whose own scan reports an added gateway."""
+    yield from attached_by("AWS::EC2::VPCGatewayAttachment", "InternetGatewayId", "VpcId")(record, stack)
+    yield from (vpc.physical_id for vpc in stack.find_by_type("AWS::EC2::VPC"))
+
 
 INTERNET_GATEWAY = ResourceType(
     name="AWS::EC2::InternetGateway",
@@ -29,6 +39,9 @@ INTERNET_GATEWAY = ResourceType(
     ),
     batches=(_INTERNET_GATEWAYS,),
     uncaptured=("Tags",),
+    non_schema_fields={
+        "Attachments": watch_additions("Attachments", "VpcId", owned_by=_find_declared_vpcs),
+    },
     properties={"Tags": Prop(tag_list, write=TAGS)},
 )
 
@@ -138,6 +151,9 @@ NAT_GATEWAY = ResourceType(
         ),
     ),
     uncaptured=("AvailabilityZoneAddresses", "SecondaryAllocationIds", "SecondaryPrivateIpAddresses", "Tags"),
+    non_schema_fields={
+        "AttachedAppliances": watch_elements("AttachedAppliances", "ApplianceArn"),
+    },
     properties={
         "AllocationId": replace(_AUTOMATIC, response_path="NatGatewayAddresses.0.AllocationId"),
         "AvailabilityMode": Prop(default="zonal", evidence="CreateNatGateway reference"),

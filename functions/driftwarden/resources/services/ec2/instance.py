@@ -9,6 +9,7 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.services.ec2 import instance_parts as parts
 from driftwarden.resources.services.ec2.common import TAGS
+from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import follows
@@ -17,10 +18,11 @@ from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, list_or_empty
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchByField, SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, Write, as_is
 
 _NOT_FOUND_CODES = ("InvalidInstanceID.NotFound",)
@@ -81,6 +83,15 @@ def _find_attached_interfaces(record: ResourceState, stack: SiblingLookup) -> It
             yield MatchByField("NetworkInterfaceId", other.properties.get("NetworkInterfaceId"))
 
 
+def _find_declared_addresses(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Yield the Elastic IPs whose own scan shows their instance, and match any if a stack associates one."""
+    for address in stack.find_by_type("AWS::EC2::EIP"):
+        yield address.physical_id.partition("|")[0]
+    for other in stack.find_by_type("AWS::EC2::EIPAssociation"):
+        if other.properties.get("InstanceId", record.physical_id) == record.physical_id:
+            yield other.properties.get("EIP", ALL_ELEMENTS)
+
+
 # Only Cloud Control updates these properties (AWS::EC2::Instance reference: "some interruptions").
 _RESTART_WARNING = "the instance is stopped and restarted, and its instance store data is lost"
 
@@ -135,6 +146,36 @@ INSTANCE = ResourceType(
         "SecurityGroups": ("SecurityGroupIds",),
     },
     uncaptured=("HostId", "SsmAssociations", "UserData", "Volumes"),
+    non_schema_fields={
+        "AttachedInterfaces": WatchedField(
+            parts.list_attached_interfaces,
+            empty=[],
+            safe=([],),
+            derived_from=("NetworkInterfaces",),
+            owned_by=attached_by("AWS::EC2::NetworkInterfaceAttachment", "InstanceId", "NetworkInterfaceId"),
+        ),
+        "AttachedVolumes": WatchedField(
+            parts.list_attached_volumes,
+            empty=[],
+            safe=([],),
+            derived_from=("BlockDeviceMappings", "Volumes"),
+            owned_by=attached_by("AWS::EC2::VolumeAttachment", "InstanceId", "VolumeId"),
+            set_by=("AttachVolume",),
+        ),
+        "AutoRecovery": WatchedField("MaintenanceOptions.AutoRecovery", safe=("default",)),
+        "ElasticIps": WatchedField(
+            parts.list_elastic_ips,
+            empty=[],
+            safe=([],),
+            owned_by=_find_declared_addresses,
+            set_by=("AssociateAddress",),
+        ),
+        "EnaSupport": WatchedField("EnaSupport", safe=(True,)),
+        "RootDeleteOnTermination": WatchedField(
+            parts.read_undeclared_root_deletion, safe=(False,), derived_from=("BlockDeviceMappings",)
+        ),
+        "RootVolumeId": WatchedField(parts.read_root_volume),
+    },
     properties={
         "Affinity": Prop(response_path="Placement.Affinity"),
         "AvailabilityZone": Prop(response_path="Placement.AvailabilityZone"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -49,6 +50,72 @@ def convert_volumes(mappings: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
         for mapping in mappings
         if get_path(mapping, "Ebs.VolumeId") is not ABSENT
     ]
+
+
+_MANAGED_VOLUME_TAGS: Final = frozenset(
+    {"AmazonECSManaged", "CSIVolumeName", "ebs.csi.aws.com/cluster", "kubernetes.io/created-for/pv/name"}
+)
+"""Tags of the volumes that ECS and Kubernetes attach for a task or a pod (EBS CSI driver, `tagging.md`)."""
+_MANAGED_INTERFACE: Final = re.compile(r"aws-K8S-|aws-k8s-|arn:[\w-]+:ecs:")
+"""The start of the description of an interface that the VPC CNI plugin or ECS attaches."""
+
+
+def read_root_volume(context: ResourceRead) -> Any:
+    """Return the id of the root volume, or ABSENT if there is none."""
+    for volume in convert_volumes(context.get("BlockDeviceMappings", [])):
+        if volume["Device"] == context.get("RootDeviceName"):
+            return volume["VolumeId"]
+    return ABSENT
+
+
+def read_undeclared_root_deletion(context: ResourceRead) -> Any:
+    """Return whether the root volume is deleted with the instance, unless `BlockDeviceMappings` shows it."""
+    if not stack_expects("BlockDeviceMappings")(context):
+        for mapping in context.get("BlockDeviceMappings", []):
+            if mapping.get("DeviceName") == context.get("RootDeviceName"):
+                return get_path(mapping, "Ebs.DeleteOnTermination")
+    return ABSENT
+
+
+def list_elastic_ips(context: ResourceRead) -> list[str]:
+    """Return the public addresses, except for the one that EC2 assigns at each start."""
+    addresses = set()
+    for interface in context.get("NetworkInterfaces", []):
+        for holder in (interface, *interface.get("PrivateIpAddresses", ())):
+            association = holder.get("Association", {})
+            if association.get("PublicIp") and association.get("IpOwnerId") != "amazon":
+                addresses.add(association["PublicIp"])
+    return list(addresses)
+
+
+def list_attached_volumes(context: ResourceRead) -> Any:
+    """Return the ids of the other volumes, except for those that AWS services and Kubernetes attach."""
+    skipped = {read_root_volume(context)}
+    for volume in context.get("volumes", []):
+        has_managed_tag = any(tag.get("Key") in _MANAGED_VOLUME_TAGS for tag in volume.get("Tags", ()))
+        if has_managed_tag or get_path(volume, "Operator.Managed") is True:
+            skipped.add(volume.get("VolumeId"))
+
+    attached = [volume["VolumeId"] for volume in convert_volumes(context.get("BlockDeviceMappings", []))]
+    described = context.get("volumes")
+    if described is ABSENT and attached:
+        return UNKNOWN  # A volume was deleted between the two requests.
+    return [volume_id for volume_id in attached if volume_id not in skipped]
+
+
+def list_attached_interfaces(context: ResourceRead) -> list[str]:
+    """Return the ids of the secondary interfaces, unless the template declares its interfaces."""
+    if "NetworkInterfaces" in context.properties:
+        return []
+    found = []
+    for interface in context.get("NetworkInterfaces", []):
+        is_managed = (
+            _MANAGED_INTERFACE.match(interface.get("Description", ""))
+            or get_path(interface, "Operator.Managed") is True
+        )
+        if get_path(interface, "Attachment.DeviceIndex") != 0 and not is_managed:
+            found.append(interface.get("NetworkInterfaceId"))
+    return found
 
 
 _INTERFACE: Final = pick(

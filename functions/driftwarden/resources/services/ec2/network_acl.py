@@ -7,12 +7,14 @@ from typing import Any
 
 from driftwarden.resources.services.ec2.common import TAGS, build_association_finder, build_id_batch
 from driftwarden.resources.services.ec2.network_acl_children import NETWORK_ACL_CHILDREN
+from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import number, tag_list
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import watch_additions
 
 _NOT_FOUND_CODES = ("InvalidNetworkAclID.NotFound",)
 
@@ -25,6 +27,13 @@ NETWORK_ACL = ParentType(
     batches=(_NETWORK_ACLS,),
     children=NETWORK_ACL_CHILDREN,
     uncaptured=("Tags",),
+    non_schema_fields={
+        "Associations": watch_additions(
+            "Associations",
+            "SubnetId",
+            owned_by=attached_by("AWS::EC2::SubnetNetworkAclAssociation", "NetworkAclId", "SubnetId"),
+        ),
+    },
     properties={"Tags": Prop(tag_list, write=TAGS), "VpcId": Prop()},
 )
 

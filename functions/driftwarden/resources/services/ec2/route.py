@@ -10,6 +10,7 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.ec2.common import TAGS, build_association_finder, build_id_batch
 from driftwarden.resources.services.ec2.route_table_children import DESTINATIONS, ROUTE_TABLE_CHILDREN
+from driftwarden.resources.spec.attached_values import attached_by, combine_owners
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.dependencies import follows, mutually_exclusive
@@ -18,8 +19,10 @@ from driftwarden.resources.spec.networks import normalize_cidr
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import WatchedField, watch_elements
 from driftwarden.resources.spec.writes import Recreation, RequestBody, Write
 
 _ROUTE_TABLE_NOT_FOUND_CODES = ("InvalidRouteTableID.NotFound",)
@@ -33,6 +36,21 @@ def _find_sibling_routes(record: ResourceState, stack: SiblingLookup) -> Iterato
 
 _ROUTE_TABLES: Final = build_id_batch("RouteTables", "RouteTableId", "route-table-id", "{id.0}")
 
+
+def _list_associations(context: ResourceRead) -> list[str]:
+    """List what uses the table. `main` stands for each subnet of the VPC that has no table of its own."""
+    users = []
+    for association in context.get("Associations", []):
+        if get_path(association, "AssociationState.State") in ("disassociated", "failed"):
+            continue
+        if association.get("Main"):
+            users.append("main")
+        users += [
+            association[name] for name in ("SubnetId", "GatewayId", "PublicIpv4Pool") if association.get(name)
+        ]
+    return users
+
+
 ROUTE_TABLE = ParentType(
     name="AWS::EC2::RouteTable",
     console_page="vpcconsole/home#RouteTableDetails:RouteTableId={id}",
@@ -41,6 +59,24 @@ ROUTE_TABLE = ParentType(
     batches=(_ROUTE_TABLES,),
     children=ROUTE_TABLE_CHILDREN,
     uncaptured=("Tags",),
+    non_schema_fields={
+        "Associations": WatchedField(
+            _list_associations,
+            empty=[],
+            safe=([],),
+            owned_by=combine_owners(
+                attached_by("AWS::EC2::SubnetRouteTableAssociation", "RouteTableId", "SubnetId"),
+                attached_by("AWS::EC2::GatewayRouteTableAssociation", "RouteTableId", "GatewayId"),
+            ),
+            set_by=("AssociateRouteTable",),
+        ),
+        "PropagatingVgws": watch_elements(
+            "PropagatingVgws",
+            "GatewayId",
+            owned_by=attached_by("AWS::EC2::VPNGatewayRoutePropagation", "RouteTableIds", "VpnGatewayId"),
+            set_by=("EnableVgwRoutePropagation",),
+        ),
+    },
     properties={
         "Routes": Prop(response_path=None, owned_by=_find_sibling_routes),
         "Tags": Prop(tag_list, write=TAGS),

@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.services.ec2.vpc_children import VPC_CHILDREN
+from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_attached
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list, to_camel_case
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.watched import WatchedField, watch_elements
 from driftwarden.resources.spec.writes import RequestBody, Write
 
 _VPC_NOT_FOUND_CODES = ("InvalidVpcID.NotFound",)
@@ -80,6 +83,49 @@ _DEFAULT_GROUP = Call(
     "DescribeSecurityGroups", {"Filters": [_IN_VPC, {"Name": "group-name", "Values": ["default"]}]}
 )
 
+
+def _watch_public_access_block(id_property: str) -> WatchedField:
+    """Declare the mode of VPC Block Public Access, which an exclusion can lift for one VPC or subnet."""
+    return WatchedField(
+        "BlockPublicAccessStates.InternetGatewayBlockMode",
+        safe=("block-bidirectional",),
+        owned_by=attached_by("AWS::EC2::VPCBlockPublicAccessExclusion", id_property),
+    )
+
+
+def _list_added_blocks(context: ResourceRead) -> list[str]:
+    """List the address ranges besides the primary one."""
+    blocks = []
+    for prefix in ("", "Ipv6"):
+        for item in context.get(f"{prefix}CidrBlockAssociationSet", []):
+            if get_path(item, f"{prefix}CidrBlockState.State") not in ("disassociated", "failed"):
+                blocks.append(item.get(f"{prefix}CidrBlock"))
+    return [block for block in blocks if block and block != context.get("CidrBlock")]
+
+
+def _find_declared_blocks(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Yield the declared ranges. If AWS or IPAM chooses one, any range of its IP version may be that one."""
+    for other in stack.find_by_type("AWS::EC2::VPCCidrBlock"):
+        declared = other.properties
+        if declared.get("VpcId") != record.physical_id:
+            continue
+        if block := declared.get("CidrBlock") or declared.get("Ipv6CidrBlock"):
+            yield block
+        elif "Ipv4IpamPoolId" in declared:
+            yield lambda block: ":" not in block
+        else:
+            yield lambda block: ":" in block
+
+
+def _list_other_exclusions(context: ResourceRead) -> list[str]:
+    """List the exclusions from encryption that are on, and that the schema lacks."""
+    states = {
+        name: context.get(f"EncryptionControl.ResourceExclusions.{name}.State")
+        for name in ("ApiGatewayV2", "GlobalAccelerator")
+    }
+    return [name for name, state in states.items() if state in ("enabling", "enabled")]
+
+
 VPC = ParentType(
     name="AWS::EC2::VPC",
     deploy_inputs=("Ipv4IpamPoolId", "Ipv4NetmaskLength"),
@@ -99,6 +145,23 @@ VPC = ParentType(
     batches=(build_id_batch("Vpcs", "VpcId", "vpc-id"),),
     children=VPC_CHILDREN,
     uncaptured=("Tags",),
+    non_schema_fields={
+        "BlockPublicAccess": _watch_public_access_block("VpcId"),
+        "CidrBlocks": WatchedField(_list_added_blocks, empty=[], safe=([],), owned_by=_find_declared_blocks),
+        "DhcpOptionsId": WatchedField(
+            "DhcpOptionsId",
+            empty="default",
+            safe=("default",),
+            owned_by=attached_by("AWS::EC2::VPCDHCPOptionsAssociation", "VpcId", "DhcpOptionsId"),
+            set_by=("AssociateDhcpOptions",),
+        ),
+        "NetworkFirewallAssociations": watch_elements(
+            "NetworkFirewallAssociations", "FirewallArn", "FirewallMode"
+        ),
+        "EncryptionExclusions": WatchedField(
+            _list_other_exclusions, safe=([],), derived_from=("EncryptionControl",)
+        ),
+    },
     properties={
         "CidrBlock": Prop(),
         "EnableDnsHostnames": Prop(
@@ -164,6 +227,12 @@ SUBNET = ResourceType(
     calls=(Call("DescribeSubnets", {"SubnetIds": ["{id}"]}, result_path="Subnets.0"),),
     batches=(build_id_batch("Subnets", "SubnetId", "subnet-id"),),
     uncaptured=("Tags",),
+    non_schema_fields={
+        "BlockPublicAccess": _watch_public_access_block("SubnetId"),
+        "CustomerOwnedIpv4Pool": WatchedField("CustomerOwnedIpv4Pool", empty=""),
+        "MapCustomerOwnedIpOnLaunch": WatchedField("MapCustomerOwnedIpOnLaunch", safe=(False,)),
+        "NetworkFirewallConnectivityType": WatchedField("NetworkFirewallConnectivityType"),
+    },
     properties={
         "AssignIpv6AddressOnCreation": Prop(
             default=False,

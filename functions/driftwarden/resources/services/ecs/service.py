@@ -174,6 +174,7 @@ SERVICE = ResourceType(
     update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
     evidence="UpdateService reference",
     uncaptured=("VpcLatticeConfigurations",),
+    creation_marker="createdAt",
     properties={
         "AvailabilityZoneRebalancing": Prop(
             write=_SERVICE,

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.rds.modify import check_no_pending_changes
+from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
@@ -27,6 +28,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.versions import is_automatic_upgrade
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, downgrades
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import TagWrite, Write, as_is
 
 _CLUSTER_NOT_FOUND = ("CacheClusterNotFound",)
@@ -124,6 +126,20 @@ CACHE_CLUSTER = ResourceType(
     ),
     derived_from={"CacheParameterGroupName": ("EngineVersion",)},
     uncaptured=("LogDeliveryConfigurations",),
+    creation_marker="CacheClusterCreateTime",
+    non_schema_fields={
+        "AuthTokenEnabled": WatchedField("AuthTokenEnabled", safe=(True,)),
+        "NotificationTopicStatus": WatchedField(
+            "NotificationConfiguration.TopicStatus", safe=("active",), derived_from=("NotificationTopicArn",)
+        ),
+        "ReplicationGroupId": WatchedField(
+            "ReplicationGroupId",
+            empty="",
+            safe=("",),
+            owned_by=attached_by("AWS::ElastiCache::ReplicationGroup", "PrimaryClusterId"),
+        ),
+        "TransitEncryptionMode": WatchedField("TransitEncryptionMode", safe=("required",)),
+    },
     properties={
         "AutoMinorVersionUpgrade": Prop(
             write=_MODIFY,

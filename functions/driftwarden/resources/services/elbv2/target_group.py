@@ -21,6 +21,7 @@ from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, removes_elements
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite, Write
 
 _NOT_FOUND: Final = ("TargetGroupNotFound",)
@@ -167,6 +168,9 @@ TARGET_GROUP = ResourceType(
     ),
     to_capture_format={"Targets": omit_field("QuicServerId")},
     derived_from={"HealthCheckPath": ("HealthCheckProtocol",), "Matcher": ("HealthCheckProtocol",)},
+    non_schema_fields={
+        "QuicCidEncryptionSecretArn": WatchedField("QuicCidEncryption.SecretArn", empty=""),
+    },
     properties={
         "HealthCheckEnabled": Prop(
             write=_TARGET_GROUP, default=_build_health_check_default(True, for_lambda=False)

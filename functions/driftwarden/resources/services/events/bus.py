@@ -157,6 +157,7 @@ EVENT_BUS = ParentType(
         build_tags_call("ListTagsForResource", {"ResourceARN": "{main.Arn}"}, "Tags"),
     ),
     children=_EVENT_BUS_CHILDREN,
+    creation_marker="CreationTime",
     properties={
         "DeadLetterConfig": Prop(
             wrap_in("Arn"),

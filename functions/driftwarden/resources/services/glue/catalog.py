@@ -18,6 +18,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, Write, as_is
 
 
@@ -42,6 +43,7 @@ DATABASE = ResourceType(
     located_by=("CatalogId",),
     not_found_codes=NOT_FOUND,
     calls=(Call("GetDatabase", _build_catalog_params(Name="{id}"), result_path="Database"),),
+    creation_marker="CreateTime",
     properties={
         "DatabaseInput": Prop(
             pick_with_defaults(
@@ -112,6 +114,10 @@ TABLE = ResourceType(
         Call("GetTable", _build_catalog_params(DatabaseName="{id.0}", Name="{id.1}"), result_path="Table"),
     ),
     to_capture_format={"TableInput": omit_field("ViewDefinition")},
+    creation_marker="CreateTime",
+    non_schema_fields={
+        "RowLevelSecurity": WatchedField("RLSProperties", empty={}, derived_from=("TableInput",)),
+    },
     properties={
         "DatabaseName": Prop(response_path="id.0", kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
         "Name": Prop(response_path="id.1"),
@@ -157,6 +163,12 @@ CONNECTION = ResourceType(
         *build_tag_calls("connection", when=stack_expects("Tags")),
     ),
     uncaptured=("Tags",),
+    creation_marker="CreationTime",
+    non_schema_fields={
+        "Authentication": WatchedField(
+            "AuthenticationConfiguration", empty={}, derived_from=("ConnectionInput",)
+        ),
+    },
     properties={
         "ConnectionInput": Prop(
             pick_with_defaults(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from driftwarden.core.model import UNKNOWN, Properties
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls, get_name
 from driftwarden.resources.spec.converters import (
@@ -23,6 +23,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
+from driftwarden.resources.spec.watched import WatchedField
 
 WORKFLOW = ResourceType(
     name="AWS::Glue::Workflow",
@@ -31,6 +32,7 @@ WORKFLOW = ResourceType(
         Call("GetWorkflow", {"Name": "{id}", "IncludeGraph": False}, result_path="Workflow"),
         *build_tag_calls("workflow"),
     ),
+    creation_marker="CreatedOn",
     properties={
         "DefaultRunProperties": Prop(empty={}),
         "Description": Prop(empty=""),
@@ -52,6 +54,7 @@ SECURITY_CONFIGURATION = ResourceType(
     name="AWS::Glue::SecurityConfiguration",
     not_found_codes=NOT_FOUND,
     calls=(Call("GetSecurityConfiguration", {"Name": "{id}"}, result_path="SecurityConfiguration"),),
+    creation_marker="CreatedTimeStamp",
     properties={"EncryptionConfiguration": Prop(_convert_encryption, response_path="main"), "Name": Prop()},
 )
 
@@ -80,6 +83,7 @@ JOB = ResourceType(
     name="AWS::Glue::Job",
     not_found_codes=NOT_FOUND,
     calls=(Call("GetJob", {"JobName": "{id}"}, result_path="Job"), *build_tag_calls("job")),
+    creation_marker="CreatedOn",
     properties={
         "AllocatedCapacity": Prop(
             response_path="AllocatedCapacity",
@@ -120,10 +124,22 @@ JOB = ResourceType(
 
 _DYNAMODB_TARGET: Converter = rename_fields({"scanAll": "ScanAll", "scanRate": "ScanRate"})
 
+
+def _read_schedule_state(context: ResourceRead) -> Any:
+    state = context.get("Schedule.State")
+    if state == "TRANSITIONING":
+        return UNKNOWN
+    return state
+
+
 CRAWLER = ResourceType(
     name="AWS::Glue::Crawler",
     not_found_codes=NOT_FOUND,
     calls=(Call("GetCrawler", {"Name": "{id}"}, result_path="Crawler"), *build_tag_calls("crawler")),
+    creation_marker="CreationTime",
+    non_schema_fields={
+        "ScheduleState": WatchedField(_read_schedule_state, safe=("SCHEDULED",), derived_from=("Schedule",)),
+    },
     properties={
         "Classifiers": Prop(empty=[]),
         "Configuration": Prop(empty=""),
@@ -153,6 +169,19 @@ CRAWLER = ResourceType(
     ),
 )
 
+
+def _read_trigger_state(context: ResourceRead) -> Any:
+    """Return whether the trigger is active. An on-demand trigger has no such setting."""
+    state = context.get("State")
+    if context.get("Type") == "ON_DEMAND":
+        return ABSENT
+    if state in ("ACTIVATING", "ACTIVATED"):
+        return "ACTIVATED"
+    if state in ("CREATED", "DEACTIVATING", "DEACTIVATED"):
+        return "DEACTIVATED"
+    return UNKNOWN
+
+
 TRIGGER = ResourceType(
     name="AWS::Glue::Trigger",
     deploy_inputs=("StartOnCreation",),
@@ -161,6 +190,9 @@ TRIGGER = ResourceType(
         Call("GetTrigger", {"Name": "{id}"}, result_path="Trigger", status_path="State"),
         *build_tag_calls("trigger"),
     ),
+    non_schema_fields={
+        "State": WatchedField(_read_trigger_state, derived_from=("StartOnCreation", "Type")),
+    },
     properties={
         "Actions": Prop(empty=[]),
         "Description": Prop(empty=""),

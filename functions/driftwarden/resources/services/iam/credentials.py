@@ -50,6 +50,7 @@ INSTANCE_PROFILE = ResourceType(
     not_found_codes=NOT_FOUND,
     calls=(Call("GetInstanceProfile", {"InstanceProfileName": "{id}"}, result_path="InstanceProfile"),),
     update_read_calls=(Call("GetRole"),),
+    creation_marker="InstanceProfileId",
     properties={
         "InstanceProfileName": Prop(),
         "Path": Prop(),

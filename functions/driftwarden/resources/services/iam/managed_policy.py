@@ -97,6 +97,7 @@ MANAGED_POLICY = ResourceType(
         build_list_call("ListPolicyTags", {"PolicyArn": "{id}"}, "Tags", "tags"),
     ),
     update_read_calls=(Call("ListPolicyVersions"),),
+    creation_marker="PolicyId",
     properties={
         "Description": Prop(empty=""),
         "Groups": _build_principals_prop("Group", _GROUPS, evidence="ListEntitiesForPolicy reference"),

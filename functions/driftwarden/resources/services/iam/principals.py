@@ -29,6 +29,7 @@ from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
 
 _MIN_LISTED_PRINCIPALS: Final = 20
@@ -201,6 +202,10 @@ ROLE = ResourceType(
         _build_details_batch("Role", ListRoleTags=lambda item, _: {"Tags": item["Tags"]}),
         _build_list_batch("Role", "PermissionsBoundary", "Tags"),
     ),
+    creation_marker="RoleId",
+    non_schema_fields={
+        "MaxSigninSessionDuration": WatchedField("MaxSigninSessionDuration"),
+    },
     properties={
         "AssumeRolePolicyDocument": Prop(
             non_empty(),
@@ -300,6 +305,7 @@ USER = ParentType(
     ),
     children=USER_CHILDREN,
     uncaptured=("LoginProfile", "Tags"),
+    creation_marker="UserId",
     properties={
         "Groups": Prop(
             pluck("GroupName"),
@@ -348,6 +354,7 @@ GROUP = ParentType(
     extra_read_calls=(Call("GetGroupPolicy"),),
     children=GROUP_CHILDREN,
     batches=(_build_details_batch("Group"), _build_list_batch("Group")),
+    creation_marker="GroupId",
     properties={
         "GroupName": Prop(),
         "ManagedPolicyArns": _build_managed_policies_prop(_GROUP_MANAGED),

@@ -43,6 +43,7 @@ from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
 _NOT_FOUND: Final = ("ResourceNotFoundException",)
@@ -330,7 +331,11 @@ FUNCTION = ParentType(
         ),
         "VpcConfig.SubnetIds": Prop(never_defaulted=True, evidence=RECORDED),
     },
-    non_schema_fields={"CodeSha256": "main.CodeSha256"},
+    non_schema_fields={
+        "CodeSha256": WatchedField("main.CodeSha256"),
+        "AcceleratorConfig": WatchedField("main.AcceleratorConfig", empty={}),
+        "RuntimeConfig": WatchedField("main.RuntimeConfig", empty={}, derived_from=("Runtime",)),
+    },
     logged_id_fields=("functionName",),
     # UpdateFunctionCode reference. Other operations return the hash too, without having written the code.
     logged_values=(
@@ -387,6 +392,7 @@ MICROVM_IMAGE = ResourceType(
         Call("GetMicrovmImage", {"imageIdentifier": "{id}"}, status_path="state"),
         build_tags_call("ListTags", {"Resource": "{id}"}, "Tags"),
     ),
+    creation_marker="createdAt",
     properties={
         "Name": Prop(),
         "Tags": Prop(tag_list, response_path="tags", empty=[], write=_MICROVM_IMAGE_TAGS),

@@ -53,6 +53,7 @@ URL = ResourceType(
     attributes={"FunctionUrl": LiveAttribute("FunctionUrl", prefer_event=True)},
     not_found_codes=("ResourceNotFoundException",),
     calls=(Call("GetFunctionUrlConfig", _build_url_request),),
+    creation_marker="CreationTime",
     properties={
         "AuthType": Prop(
             write=_FUNCTION_URL_CONFIG,

@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.rds import common, global_cluster, maintenance, modify
+from driftwarden.resources.services.rds import common, global_cluster, maintenance, modify, watched
 from driftwarden.resources.services.rds.dependencies import CLUSTER_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, ParentType
@@ -130,6 +130,8 @@ DB_CLUSTER = ParentType(
         "GlobalClusterIdentifier",
         "ReplicationSourceIdentifier",
     ),
+    creation_marker="DbClusterResourceId",
+    non_schema_fields=watched.CLUSTER_FIELDS,
     properties={
         "AllocatedStorage": Prop(
             write=_MODIFY_IMMEDIATELY, refuse=modify.SHRINK_REFUSAL, warn=modify.STORAGE_GROWTH_WARNING

@@ -8,6 +8,7 @@ from typing import Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds import cluster_members, common, maintenance, modify
 from driftwarden.resources.services.rds.reboots import REBOOT
+from driftwarden.resources.services.rds.watched import build_cluster_fields
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import pluck, tag_list
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
@@ -114,6 +115,7 @@ def build_instance_type(name: str, service: str, properties: Mapping[str, Prop])
             common.INSTANCES_BATCH,
             build_tag_batch("ListTagsForResource", build_arn_template("rds", "db:{id}"), "TagList"),
         ),
+        creation_marker="DbiResourceId",
         properties={
             **cluster_members.inherit_from_cluster({**_INSTANCE, **properties}),
             "Tags": Prop(tag_list, response_path="tags", write=tags),
@@ -148,6 +150,8 @@ def build_cluster_type(
             common.CLUSTERS_BATCH,
             build_tag_batch("ListTagsForResource", build_arn_template("rds", "cluster:{id}"), "TagList"),
         ),
+        creation_marker="DbClusterResourceId",
+        non_schema_fields=build_cluster_fields(name.split("::")[1]),
         properties={**_CLUSTER, **properties, "Tags": Prop(tag_list, response_path="tags", write=tags)},
         writes=(_MODIFY_CLUSTER_IMMEDIATELY, MODIFY_CLUSTER, _CLUSTER_LOGS, tags),
         follow_up=REBOOT,

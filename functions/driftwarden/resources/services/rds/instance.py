@@ -8,7 +8,7 @@ from typing import Any, Final
 from driftwarden.core.arns import get_arn_region
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
-from driftwarden.resources.services.rds import cluster_members, common, maintenance, modify
+from driftwarden.resources.services.rds import cluster_members, common, maintenance, modify, watched
 from driftwarden.resources.services.rds.dependencies import INSTANCE_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -357,6 +357,8 @@ DB_INSTANCE = ResourceType(
         "MaxAllocatedStorage",
         "SourceDBClusterIdentifier",
     ),
+    creation_marker="DbiResourceId",
+    non_schema_fields=watched.INSTANCE_FIELDS,
     properties=cluster_members.inherit_from_cluster(_PROPERTIES),
     dependencies=INSTANCE_DEPENDENCIES,
     writes=(_MODIFY_IMMEDIATELY, _MODIFY, _LOGS, _TAGS),

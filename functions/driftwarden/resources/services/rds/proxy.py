@@ -38,6 +38,7 @@ DB_PROXY = ResourceType(
         Call("DescribeDBProxies", {"DBProxyName": "{id}"}, result_path="DBProxies.0", status_path="Status"),
         build_tags_call("DBProxyArn", _PROXY_NOT_FOUND),
     ),
+    creation_marker="CreatedDate",
     properties={
         "Auth": Prop(empty=[], write=_DB_PROXY, unset=ABSENT, warn="the authentication secrets change"),
         "DBProxyName": Prop(),
@@ -90,6 +91,7 @@ DB_PROXY_ENDPOINT = ResourceType(
         ),
         build_tags_call("DBProxyEndpointArn", _PROXY_ENDPOINT_NOT_FOUND),
     ),
+    creation_marker="CreatedDate",
     properties={
         "DBProxyEndpointName": Prop(),
         "DBProxyName": Prop(),

@@ -21,6 +21,7 @@ from driftwarden.resources.spec.sources import (
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
 
 ZONE_NOT_FOUND = ("NoSuchHostedZone",)
@@ -98,6 +99,11 @@ _TAGS = TagWrite(
     keys_path="RemoveTagKeys",
 )
 
+
+def _has_public_fallback(context: ResourceRead) -> bool:
+    return context.get("HostedZone.Features.PublicDNSFallbackStatus") in ("ENABLING", "ENABLED")
+
+
 HOSTED_ZONE = ParentType(
     name="AWS::Route53::HostedZone",
     console_page="route53/v2/hostedzones#ListRecordSets/{id}",
@@ -121,6 +127,22 @@ HOSTED_ZONE = ParentType(
     ),
     children=HOSTED_ZONE_CHILDREN,
     to_capture_format={"HostedZoneFeatures": _to_recovery_status},
+    non_schema_fields={
+        "ChangeGuardrails": WatchedField(
+            "HostedZone.Features.ChangeGuardrails", derived_from=("HostedZoneFeatures",)
+        ),
+        "ChangeHistory": WatchedField(
+            "HostedZone.Features.ChangeHistory.Status",
+            safe=("ENABLING", "ENABLED"),
+            derived_from=("HostedZoneConfig", "HostedZoneFeatures"),
+        ),
+        "HostedZoneTier": WatchedField(
+            "HostedZone.Config.HostedZoneTier", derived_from=("HostedZoneConfig",)
+        ),
+        "PublicDNSFallback": WatchedField(
+            _has_public_fallback, safe=(False,), derived_from=("HostedZoneFeatures",)
+        ),
+    },
     properties={
         "DelegationSetId": Prop(
             lambda found: found.removeprefix("/delegationset/"), response_path="DelegationSet.Id"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.s3 import (
     bucket_warnings,
     custom_notifications,
@@ -30,6 +30,7 @@ from driftwarden.resources.spec.converters import (
     wrap_items,
 )
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.sources import (
     BUG_REPORT,
     CDKD_READER,
@@ -41,6 +42,7 @@ from driftwarden.resources.spec.tagging_api import build_tag_batch
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, becomes
+from driftwarden.resources.spec.watched import WatchedField, watch_additions, watch_elements
 from driftwarden.resources.spec.writes import as_is
 
 _NOTHING_BLOCKED: Final = {
@@ -84,6 +86,16 @@ def _build_notifications_prop(name: str) -> Prop:
     )
 
 
+_SEVERAL_EVENTS: Final = Prop(never_defaulted=True, evidence="a template gives each notification one event")
+
+
+def _read_undeclared_hold(context: ResourceRead) -> Any:
+    path = "Rule.DefaultRetention.DefaultEventHold"
+    if context.get(f"props.ObjectLockConfiguration.{path}") is not ABSENT:
+        return UNKNOWN  # The comparison with the template covers it.
+    return context.get(f"lock.{path}")
+
+
 BUCKET = ParentType(
     name="AWS::S3::Bucket",
     deploy_inputs=("BucketNamePrefix", "BucketNamespace"),
@@ -113,6 +125,26 @@ BUCKET = ParentType(
     ),
     children=BUCKET_CHILDREN,
     uncaptured=("MetadataConfiguration", "MetadataTableConfiguration"),
+    non_schema_fields={
+        "InventoryEncryption": watch_elements(
+            "inventory",
+            "Destination.S3BucketDestination.Encryption",
+            derived_from=("InventoryConfigurations",),
+        ),
+        "LoggingTargetGrants": watch_additions("logging.TargetGrants"),
+        "DefaultEventHold": WatchedField(
+            _read_undeclared_hold, empty={}, derived_from=("ObjectLockConfiguration",)
+        ),
+        "MFADelete": WatchedField("versioning.MFADelete", empty="Disabled", safe=("Enabled",)),
+        "ReplicationOptions": watch_elements(
+            "replication.Rules",
+            "Destination.EncryptionConfiguration.UseSourceMultiRegionKey",
+            "ExistingObjectReplication",
+            "Filter.And.Not",
+            "Filter.Not",
+            derived_from=("ReplicationConfiguration",),
+        ),
+    },
     properties={
         "AbacStatus": metadata.PROPERTIES["AbacStatus"],
         "AccelerateConfiguration": Prop(
@@ -235,6 +267,10 @@ BUCKET = ParentType(
         "NotificationConfiguration.EventBridgeConfiguration.EventBridgeEnabled": Prop(
             owned_by=custom_notifications.find_custom_event_bridge_flag
         ),
+        **{
+            f"NotificationConfiguration.{kind}Configurations.*.Events": _SEVERAL_EVENTS
+            for kind in ("Lambda", "Queue", "Topic")
+        },
         "NotificationConfiguration.LambdaConfigurations": _build_notifications_prop("LambdaConfigurations"),
         "NotificationConfiguration.QueueConfigurations": _build_notifications_prop("QueueConfigurations"),
         "NotificationConfiguration.TopicConfigurations": _build_notifications_prop("TopicConfigurations"),

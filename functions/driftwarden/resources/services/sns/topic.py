@@ -27,6 +27,7 @@ from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_tag_batch, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write, as_is
 
 NOT_FOUND: Final = ("NotFound", "NotFoundException")
@@ -81,6 +82,9 @@ TOPIC = ParentType(
     ),
     batches=(build_tag_batch("ListTagsForResource", "{id}"),),
     children=TOPIC_CHILDREN,
+    non_schema_fields={
+        "DeliveryPolicy": WatchedField("DeliveryPolicy", empty="", set_by=("SetTopicAttributes",)),
+    },
     properties={
         "ArchivePolicy": Prop(
             non_empty(json_document),

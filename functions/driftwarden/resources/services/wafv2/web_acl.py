@@ -26,6 +26,7 @@ from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, find_objects
 from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
+from driftwarden.resources.spec.watched import WatchedField
 
 _NEVER_DEFAULTED: Final = Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION)
 
@@ -129,6 +130,11 @@ WEB_ACL = ResourceType(
         ),
     ),
     uncaptured=("ApplicationConfig", "DataProtectionConfig", "MonetizationConfig"),
+    non_schema_fields={
+        "ChallengeJavascriptSdkInjection": WatchedField(
+            "AssociationConfig.ChallengeJavascriptSdkInjection", empty={}, derived_from=("AssociationConfig",)
+        )
+    },
     properties={
         "ApplicationConfig": Prop(),
         "AssociationConfig": Prop(),

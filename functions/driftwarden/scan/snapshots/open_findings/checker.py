@@ -17,6 +17,7 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Path
 from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.property_paths import overlaps
 from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
 from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.hashing import SecretHasher
@@ -94,6 +95,11 @@ class OpenFindingChecker:
     def list_open_paths(self, result: ResourceScanResult) -> list[Path]:
         """List the paths of the findings that `list_open` returns for a scanned resource."""
         return [finding.path for finding in self.list_open(result.record.logical_id)]
+
+    def has_finding(self, result: ResourceScanResult, path: Path) -> bool:
+        """Return whether an earlier scan reported a value or child of a resource at a path."""
+        findings = self._findings.get(result.record.logical_id, ())
+        return overlaps(path, [parse_path(finding.path) for finding in findings if finding.path])
 
     def list_still_open_paths(self, result: ResourceScanResult) -> list[Path]:
         """List the paths of a resource's findings that would stay open without a comparison."""

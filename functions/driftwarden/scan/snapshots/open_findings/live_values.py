@@ -143,6 +143,8 @@ def read_live_value(result: ResourceScanResult, path: Path, kind: Kind) -> Any:
     if path == (CODE_HASH,):
         return result.code_hash or UNKNOWN
     resource_type = result.record.resource_type
+    if result.watched and path[0] in result.watched.fields:
+        return get_enclosing_value(resource_type, result.watched.values, path)
     if kind is not Kind.ADDITION:
         value = get_enclosing_value(resource_type, result.live, path)
         if value is not ABSENT:

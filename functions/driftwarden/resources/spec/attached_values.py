@@ -1,0 +1,73 @@
+"""Declares which other resources set a watched field, as an association does for a route table."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from driftwarden.core.model import ResourceState
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.resources.spec.children import parse_resource_name
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, OwnedElementsFinder, SiblingLookup
+from driftwarden.resources.spec.watched import WatchedField
+
+
+def attached_by(resource_type: str, parent: str, value: str = "") -> OwnedElementsFinder:
+    """Declare that the resources of another type set a watched field.
+
+    Args:
+        resource_type: The type, such as `AWS::EC2::SubnetRouteTableAssociation`.
+        parent: Its property that names the watched resource or several, such as `RouteTableId`.
+        value: Its property with the element that it adds, such as `SubnetId`, or `id` for its physical id.
+            By default, it sets the whole field.
+    """
+
+    def find_owned(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+        for other in stack.find_by_type(resource_type):
+            references = iter_strings(get_path(other.properties, parent))
+            if not any(names_resource(reference, record) for reference in references):
+                continue
+            if value == "id":
+                yield other.physical_id
+            elif value:
+                yield get_path(other.properties, value)
+            else:
+                yield ALL_ELEMENTS
+
+    return find_owned
+
+
+def combine_owners(*finders: OwnedElementsFinder) -> OwnedElementsFinder:
+    """Declare that several types can set a watched field."""
+    return lambda record, stack: (item for find in finders for item in find(record, stack))
+
+
+def names_resource(reference: str, record: ResourceState) -> bool:
+    """Return whether a value is the id, name or ARN of a resource."""
+    name = parse_resource_name(record.physical_id)
+    if record.resource_type == "AWS::ApiGateway::Stage":
+        stage = name.rpartition("|")[2]
+        return reference.endswith(f"/restapis/{record.properties.get('RestApiId')}/stages/{stage}")
+    names = {name}
+    if ":secret:" in record.physical_id:
+        names.add(name.rpartition("-")[0])  # Only a secret's full ARN has the random suffix.
+    return parse_resource_name(reference) in names
+
+
+def build_web_acl_field(source: str) -> WatchedField:
+    """Declare the ARN of the web ACL that protects a resource.
+
+    The names of Firewall Manager's web ACLs start with `FMManagedWebACL` (AWS WAF Developer Guide, "Web ACL
+    management for AWS WAF policies").
+    """
+    return WatchedField(
+        source,
+        empty="",
+        owned_by=combine_owners(
+            attached_by("AWS::WAFv2::WebACLAssociation", "ResourceArn"),
+            attached_by("AWS::WAFRegional::WebACLAssociation", "ResourceArn"),
+        ),
+        set_by=("AssociateWebACL",),
+        is_automatic=lambda arn: "/FMManagedWebACL" in arn,
+    )

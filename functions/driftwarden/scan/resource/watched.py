@@ -1,0 +1,149 @@
+"""Reads a resource's watched fields, and decides which of their changes are edits.
+
+A watched field is a response field that no template property describes (see `resources/spec/watched.py`).
+Only a snapshot says what to expect of it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+from typing import Any, Final
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.foreign_values import check_candidates, iter_declarations
+from driftwarden.core.answer import NO, Answer
+from driftwarden.core.errors import ReadError
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.resources.spec.attached_values import names_resource
+from driftwarden.resources.spec.sdk_calls import find_sdk_calls
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, list_or_empty
+from driftwarden.resources.spec.watched import (
+    CREATION_MARKER,
+    WatchedField,
+    is_same_marker_field,
+)
+from driftwarden.scan.read.context import ReadContext
+from driftwarden.scan.read.unmodeled import is_unmodeled_path
+
+DECLARED: Final = "(declared by another resource)"
+"""Stands for a value that another resource's scan compares. A deploy may remove it with that resource."""
+
+
+class _AllDeclarations:
+    """Looks in all stacks. A resource whose deploy is running may already have set its value."""
+
+    def __init__(self, context: ComparisonContext) -> None:
+        self.context = context
+        self.requested_types: set[str] = set()
+
+    def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
+        self.requested_types.update(type_names)
+        return iter_declarations(self.context, *type_names)
+
+
+class WatchedValues:
+    """The watched fields of one read. Other stacks are read only if one of them could explain a value."""
+
+    def __init__(self, read: ReadContext, context: ComparisonContext) -> None:
+        self._read = read
+        self._stacks = _AllDeclarations(context)
+
+    @property
+    def fields(self) -> Mapping[str, WatchedField]:
+        """The declarations of the reader that made the read, by name."""
+        return self._read.spec.non_schema_fields
+
+    @cached_property
+    def values(self) -> dict[str, Any]:
+        """The values to store, by name. One that AWS refused to return is UNKNOWN."""
+        if not self._read.responses:
+            return {}
+        values = {name: self._read_field(field) for name, field in self.fields.items()}
+        return {name: value for name, value in values.items() if value is not ABSENT}
+
+    def merge(self, name: str, stored: Any) -> Any:
+        """Return the value to expect: the live one to adopt a change, or `stored` to report it."""
+        live = self.values.get(name, ABSENT)
+        if live is UNKNOWN:
+            return stored
+        if stored == live or ABSENT in (stored, live):
+            return live
+        if name == CREATION_MARKER and not is_same_marker_field(stored, live):
+            return live
+
+        field = self.fields[name]
+        if isinstance(live, list):
+            return self._merge_elements(field, list_or_empty(stored), live)
+        is_undeclared_by_deploy = stored == DECLARED and live == field.empty
+        if live in (DECLARED, *field.safe) or is_undeclared_by_deploy or self._is_explained(field, live):
+            return live
+        return _add_new_fields(stored, live)
+
+    def check_other_stacks(self, name: str) -> Answer:
+        """Return unknown if a stack that is unreadable or being deployed may own a field, or else no."""
+        find_owned = self.fields[name].owned_by
+        if find_owned is None:
+            return NO
+        stacks = _AllDeclarations(self._stacks.context)
+        list(find_owned(self._read.record, stacks))  # Search only to learn which types it asks for.
+        return check_candidates(stacks.context, sorted(stacks.requested_types), lambda _: False)
+
+    def _merge_elements(self, field: WatchedField, stored: list[Any], live: list[Any]) -> list[Any]:
+        expected = [item for item in live if item in stored or self._is_explained(field, item)]
+        if [] not in field.safe:
+            removed = [item for item in stored if item not in live]
+            expected += [item for item in removed if not field.owned_by or self._is_declared(field, item)]
+        return sorted(expected, key=repr)
+
+    def _read_field(self, field: WatchedField) -> Any:
+        try:
+            value = field.read(self._read)
+        except ReadError:
+            return UNKNOWN
+        if value is UNKNOWN or (value in (ABSENT, field.empty) and self._is_unmodeled(field)):
+            return UNKNOWN
+        # By the time that a value is removed, its owner is gone too. So record now that it has one.
+        is_removal_reported = field.empty is not ABSENT and field.empty not in field.safe
+        is_set = value != field.empty and not isinstance(value, list)
+        if is_removal_reported and is_set and self._is_declared(field, value):
+            return DECLARED
+        return value
+
+    def _is_unmodeled(self, field: WatchedField) -> bool:
+        """Return whether the installed botocore is too old to return a field."""
+        return isinstance(field.source, str) and is_unmodeled_path(self._read, field.source)
+
+    def _is_explained(self, field: WatchedField, value: Any) -> bool:
+        """Return whether AWS or a stack set a value or an element."""
+        if value == field.empty:
+            return False
+        if field.is_automatic and field.is_automatic(value):
+            return True
+        return self._is_declared(field, value)
+
+    def _is_declared(self, field: WatchedField, value: Any) -> bool:
+        record = self._read.record
+        if field.owned_by and any(_matches(item, value) for item in field.owned_by(record, self._stacks)):
+            return True
+        for operation in field.set_by:
+            for call in find_sdk_calls(self._stacks, operation):
+                texts = list(iter_strings(call.request))
+                has_value = value in texts or not isinstance(value, str)
+                if has_value and any(names_resource(text, record) for text in texts):
+                    return True
+        return False
+
+
+def _matches(declared: Any, value: Any) -> bool:
+    if callable(declared):
+        return bool(declared(value))
+    return declared in (ALL_ELEMENTS, value)
+
+
+def _add_new_fields(stored: Any, live: Any) -> Any:
+    """Return a stored object with the fields that only the live one has. A newer botocore returns more."""
+    if not (stored and isinstance(stored, Mapping) and isinstance(live, Mapping)):
+        return stored
+    return {**live, **{name: _add_new_fields(value, live.get(name)) for name, value in stored.items()}}

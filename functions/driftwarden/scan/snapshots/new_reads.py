@@ -1,0 +1,113 @@
+"""Adopts what a new release reads for the first time, so that an upgrade causes no alert.
+
+Suppose that a release starts to list a repository's triggers. A trigger that someone added last year is no
+news, so the first scan that can list them adopts it. A later change or a second trigger is a finding. A
+critical value is never adopted.
+
+A name is new if the type's `read_formats` has it and the snapshot does not, or if it is a watched field that
+the snapshot lacks. A resource without a snapshot has no new names.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Any
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind, Source
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.registry import get_read_formats
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.correct_values import sort_lists
+from driftwarden.scan.snapshots.document import AdoptedValue
+from driftwarden.scan.snapshots.expected_values import ExpectedValues
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.read_comparison import ComparedRead
+
+
+@dataclass(frozen=True)
+class NewReadAdopter:
+    """Works on one stack. `findings` has those of earlier scans."""
+
+    rater: DifferenceRater
+    findings: OpenFindingChecker
+
+    def reject_critical(self, result: ResourceScanResult, expected: ExpectedValues) -> ExpectedValues:
+        """Expect a new watched field to be empty if its value is critical. The capture adopts all others."""
+        earlier = expected.snapshot.deployment
+        if not (earlier and result.watched):
+            return expected
+
+        observed = dict(expected.deployment.observed or {})
+        for name, value in result.watched.values.items():
+            empty = result.watched.fields[name].empty
+            if name in (earlier.observed or {}) or empty is ABSENT or value in (empty, UNKNOWN):
+                continue
+            if self.rater.is_critical(result, Difference(path=(name,), expected=empty, live=value)):
+                observed[name] = empty
+        if observed == (expected.deployment.observed or {}):
+            return expected
+        return replace(expected, deployment=expected.deployment.model_copy(update={"observed": observed}))
+
+    def adopt(self, compared: ComparedRead, expected: ExpectedValues) -> tuple[ComparedRead, ExpectedValues]:
+        """Remove the adopted values from the result, and record them in the snapshot."""
+        result = compared.result
+        snapshot = expected.snapshot
+        new_names = set(snapshot.unread_names)
+        if snapshot.deployment:
+            new_names |= get_read_formats(expected.record).keys() - snapshot.deployment.read_formats.keys()
+        unread = {gap.path[0] for gap in result.resource.gaps if len(gap.path) == 1}
+
+        adopted = [item for item in snapshot.adopted if item.path[0] in unread]
+        reported = []
+        for item in result.differences:
+            entry = self._find_entry(result, item, expected)
+            if entry is None and item.path and item.path[0] in new_names:
+                entry = self._create_entry(result, item, expected)
+            if entry is None:
+                reported.append(item)
+            elif entry not in adopted:
+                adopted.append(entry)
+
+        update = {"adopted": tuple(adopted), "unread_names": tuple(sorted(new_names & unread))}
+        result = replace(result, differences=tuple(reported))
+        return replace(compared, result=result), replace(
+            expected, snapshot=snapshot.model_copy(update=update)
+        )
+
+    def _find_entry(
+        self, result: ResourceScanResult, item: Difference, expected: ExpectedValues
+    ) -> AdoptedValue | None:
+        if not (expected.snapshot.adopted and _is_undeclared(item)):
+            return None
+        path = result.mask_path(item)
+        for entry in expected.snapshot.adopted:
+            if entry.path == path and expected.encoder.may_match(entry.hash, _normalize(item)):
+                return entry
+        return None
+
+    def _create_entry(
+        self, result: ResourceScanResult, item: Difference, expected: ExpectedValues
+    ) -> AdoptedValue | None:
+        """Return the entry that adopts a difference, or None if it must be reported."""
+        if not _is_undeclared(item) or self.findings.has_finding(result, item.path):
+            return None
+        if self.rater.is_critical(result, item):
+            return None
+        is_secret = item.hides_values or expected.encoder.is_secret(item.path, item.live)
+        value_hash = expected.encoder.hash(_normalize(item), is_secret=is_secret)
+        if value_hash is None:
+            return None
+        return AdoptedValue(path=result.mask_path(item), hash=value_hash)
+
+
+def _is_undeclared(item: Difference) -> bool:
+    """Return whether a difference is a value or child that the comparison with the template found added."""
+    is_added = item.kind in (Kind.UNDECLARED, Kind.ADDITION) and item.source is not Source.SNAPSHOT
+    return is_added and not item.suppression
+
+
+def _normalize(item: Difference) -> Any:
+    return sort_lists(to_json_value(item.live))
