@@ -25,6 +25,7 @@ pytest.register_assert_rewrite("tests.support")
 
 from tests.support.caches import install_botocore_caches, install_moto_caches
 from tests.support.leaks.decoding import list_decodings
+from tests.support.moto_gaps import reject_unimplemented_reads
 from tests.support.paths import ROOT
 from tests.support.run_order import get_position
 
@@ -51,6 +52,7 @@ def pytest_collection_finish() -> None:
     """Exclude long-lived objects from garbage collection, which saves a quarter of the run time."""
     install_moto_caches()
     _add_empty_event_history()
+    reject_unimplemented_reads()
     gc.collect()
     gc.freeze()
 

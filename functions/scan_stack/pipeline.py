@@ -26,6 +26,7 @@ from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, A
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
+from driftwarden.scan.resource.costly_reads import describe_omitted_reads
 from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.outdated_values import omit_outdated_values
@@ -122,6 +123,7 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
         ignore=rule_file.rules,
         rule_use=usage,
         only=selector,
+        omits_costly_reads=bool(event.services),
     )
     rate_limiter = RateLimiter(deadline, share=BACKGROUND_SHARE * event.quota_share)
 
@@ -140,6 +142,9 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
     reverts, warnings = loading_reverts.result()
     if rule_file.problem:
         warnings += (redactor.sanitize_text(" ".join(rule_file.problem)),)
+    omitted = describe_omitted_reads(resource.resource_type for resource in report.resources)
+    if omitted and settings.omits_costly_reads:
+        warnings = (f"{omitted} The daily full scan reads them.", *warnings)
     report = replace(report, warnings=(*report.warnings, *warnings))
     rules = record_rules(context, store.control, rule_file)
     inputs = build_inputs(context, state, rules)

@@ -207,7 +207,8 @@ def _read(reader: ResourceType, sample: Sample, generator: _ResponseGenerator | 
         stored = sample["responses"][operation]
         if isinstance(stored, str):
             code, _, message = stored.partition(": ")
-            raise ClientError({"Error": {"Code": code, "Message": message}}, operation)
+            error = {"Error": {"Code": code, "Message": message}, "ResponseMetadata": {"HTTPStatusCode": 400}}
+            raise ClientError(error, operation)
         response = json.loads(json.dumps(stored), object_hook=_decode)
         if model.has_streaming_output:
             response[model.output_shape.serialization["payload"]] = BytesIO(b"x")

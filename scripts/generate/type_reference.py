@@ -10,7 +10,9 @@ from typing import Final
 from driftwarden.cli.commands.types.support import list_unread_properties
 from driftwarden.remediation.write.declarations import find_unwritable_reason
 from driftwarden.resources.registry import find_parent_type, find_recreation, list_types
+from driftwarden.resources.spec.protocols import ExpectedProperties
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.scan.resource.costly_reads import list_costly_reads
 
 TARGET: Final = Path(__file__).resolve().parents[2] / "docs/reference/resource-types.md"
 
@@ -59,6 +61,20 @@ This list covers the types that are read through their own API. A revert of any 
 
 {refused}
 
+## Properties that are read only if they are declared
+
+If your template omits one of these, a value that someone adds is not seen, unless it is an
+[addition](#additions).
+
+{declared_only}
+
+## Reads that some scans omit
+
+These cost many requests. `drift --all` and a fleet's hourly scans of changed services omit them,
+and say so. All other scans read them, including the daily one.
+
+{costly}
+
 ## Properties that are not read
 
 {unread}
@@ -77,6 +93,10 @@ def render_page() -> str:
         ),
         recreated=_format_groups(_split_name(spec) for spec in types if find_recreation(spec.name)),
         refused=_format_groups((spec.name, name) for spec in readers for name in _list_refused(spec)),
+        declared_only=_format_groups(
+            (spec.name, name) for spec in readers for name in list_declared_only(spec)
+        ),
+        costly=_format_groups((spec.name, name) for spec in types for name in list_costly_reads(spec.name)),
         unread=_format_unread(types),
     )
 
@@ -95,6 +115,15 @@ def _list_additions(spec: ResourceType) -> Iterator[str]:
             yield collection.name
         else:
             yield f"{collection.name} (never removed)"
+
+
+def list_declared_only(spec: ResourceType) -> list[str]:
+    """Return the paths that a reader requests or returns only if the stack expects them."""
+    paths = {path for path, prop in spec.properties.items() if prop.if_declared}
+    for call in spec.calls:
+        if isinstance(call.when, ExpectedProperties):
+            paths.update(call.when.names)
+    return sorted(paths)
 
 
 def _list_refused(spec: ResourceType) -> list[str]:

@@ -170,6 +170,12 @@ def list_parent_names(parent: ResourceState) -> set[str]:
         return {name, SECRET_SUFFIX.sub("", name)}
     if parent.resource_type == "AWS::Route53::HostedZone":
         return {name, parse_resource_name(str(parent.properties.get("Name")))}
+    if parent.resource_type == "AWS::SSM::Parameter":
+        return {name, name.removeprefix("/")}  # An ARN has no leading slash.
+    if parent.resource_type == "AWS::S3Tables::Table":
+        return {name, parse_resource_name(str(parent.attributes.get("TableARN", name)))}
+    if parent.resource_type == "AWS::WAFv2::WebACL" and "|" in name:
+        return {name, "webacl/" + "/".join(name.split("|")[:2])}  # Cloud Control's id is `name|id|scope`.
     return {name}
 
 

@@ -97,14 +97,24 @@ class ReadError(DriftwardenError):
     """A live resource could not be read.
 
     `operation` is `service:Operation`, `code` the AWS error code, `action` the IAM action that the
-    operation needs (empty when permission is not the problem).
+    operation needs (empty when permission is not the problem). `is_permanent` means that AWS rejected the
+    request, and would reject it again.
     """
 
-    def __init__(self, message: str, *, operation: str = "", code: str = "", action: str = "") -> None:
+    def __init__(
+        self,
+        message: str,
+        *,
+        operation: str = "",
+        code: str = "",
+        action: str = "",
+        is_permanent: bool = False,
+    ) -> None:
         super().__init__(message)
         self.operation = operation
         self.code = code
         self.action = action
+        self.is_permanent = is_permanent
 
 
 class UpdateFailed(DriftwardenError):

@@ -17,7 +17,7 @@ from driftwarden.compare.rules import to_wildcard_path
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.core.property_paths import overlaps
-from driftwarden.resources.registry import find_parent_type
+from driftwarden.resources.registry import find_parent_type, select_reader
 
 _COMPARED: Final = "+"
 _UNCOMPARED: Final = "-"
@@ -69,13 +69,13 @@ def _iter_children(value: Any) -> Iterator[tuple[str | int, Any]]:
 
 
 def encode_coverage(record: ResourceState, gaps: Mapping[Path, str]) -> str:
-    """Return the marked digests of a resource's declared paths and child collections."""
-    collections = {}
+    """Return the marked digests of a resource's declared paths, optional reads and child collections."""
+    undeclared = dict.fromkeys(select_reader(record).optional_properties)
     if parent := find_parent_type(record.resource_type):
-        collections = {collection.name: None for collection in parent.children}
+        undeclared |= {collection.name: None for collection in parent.children}
 
     marks = [_UNCOMPARED + _digest(path) for path in gaps]
-    pending: list[tuple[Path, Any]] = [((), {**collections, **record.properties})]
+    pending: list[tuple[Path, Any]] = [((), {**undeclared, **record.properties})]
     while pending:
         path, value = pending.pop()
         if path not in gaps:

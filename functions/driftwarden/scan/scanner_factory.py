@@ -83,6 +83,7 @@ def create_resource_scanner(
         removes_additions=settings.removes_additions,
         records_decisions=settings.records_decisions,
         allows_partial_reads=settings.allows_partial_reads,
+        omits_costly_reads=settings.omits_costly_reads,
         list_members=settings.list_members,
         trusted_accounts=[rule.account for rule in settings.ignore if isinstance(rule, TrustedAccount)],
     )

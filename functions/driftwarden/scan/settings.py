@@ -34,6 +34,8 @@ class ScanSettings:
         records_decisions: Whether results keep what `scan/decisions.py` needs to explain each value.
         allows_partial_reads: Whether a resource is compared although a secondary call was denied. Never set
             it for a revert, because a request can replace the values that were not read.
+        omits_costly_reads: Whether to leave out the calls and collections that are `is_costly`. The caller
+            must say so, with `describe_omitted_reads`.
         compare_snapshot: Adds changes since the previous snapshot.
         find_author: Returns who wrote the value of a stack's finding, for the rules that have `by`.
         list_members: Returns the known accounts of an account's organization.
@@ -47,6 +49,7 @@ class ScanSettings:
     includes_unsettled: bool = False
     records_decisions: bool = False
     allows_partial_reads: bool = False
+    omits_costly_reads: bool = False
     compare_snapshot: SnapshotComparer | None = None
     find_author: Callable[[StackState, Finding], Author] | None = None
     list_members: Callable[[str], Collection[str]] = lambda _: ()

@@ -36,6 +36,8 @@ MaskFormatter = Callable[[Any], str]
 CREDENTIAL_PROPERTIES: Final = frozenset(
     {("AWS::ApiGateway::ApiKey", "Value"), ("AWS::AppSync::ApiKey", "ApiKeyId")}
 )
+SCRIPT_PROPERTIES: Final = frozenset({("AWS::EC2::Instance", "UserData")})
+"""Scripts that can contain a secret in any form. They are masked whole, although they are no credentials."""
 
 _ARN: Final = re.compile(r"arn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:\d*:\S+")
 """`arn:aws:secretsmanager:eu-west-1:111122223333:secret:db`, which names a secret but is none."""
@@ -54,7 +56,7 @@ def mask_credentials(value: Any, path: Path, resource_type: str, format_mask: Ma
         resource_type: CloudFormation type name.
         format_mask: Called with each whole-value credential; returns its replacement.
     """
-    if len(path) == 1 and (resource_type, path[0]) in CREDENTIAL_PROPERTIES:
+    if len(path) == 1 and (resource_type, path[0]) in CREDENTIAL_PROPERTIES | SCRIPT_PROPERTIES:
         return _mask_scalars(value, format_mask)
     return _CredentialMasker(format_mask).walk(value, path)
 

@@ -22,7 +22,7 @@ from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_red
 from driftwarden.core.unknown_values import contains_unknown, describe_unknown
 from driftwarden.secrets.aliases import map_path_keys
 from driftwarden.secrets.credential_positions import is_in_secret_pair
-from driftwarden.secrets.credentials import mask_credentials
+from driftwarden.secrets.credentials import SCRIPT_PROPERTIES, mask_credentials
 from driftwarden.secrets.mask import SecretMask, apply_mask, get_mask_at, get_nested_value
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
@@ -207,6 +207,8 @@ def exposes_credential(difference: Difference, baseline: ResolvedBaseline, recor
         # Any value at a NoEcho path is a known secret, so only its name and form can show a credential.
         baseline = replace(baseline, redactor=Redactor())
     difference = difference.unhashed or difference
+    if (record.resource_type, *path) in SCRIPT_PROPERTIES:
+        path = _CHILD_PATH  # A script is always masked, so only its content can show a credential.
     redacted = _redact_value(difference.live, path, baseline, record)
 
     whole = difference.parent or difference

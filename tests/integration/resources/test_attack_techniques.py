@@ -75,6 +75,7 @@ EDITS = {
     "Replace a trusted IP list": edit("GuardDuty::IPSet Location", "s3://ours/a", "s3://theirs/a"),
     "Open port 22 or all ports": open_ports(22, 22) + open_ports(1, 65535),
     "Replace an instance's user data": edit("EC2::Instance UserData", "YQ==", "Yg=="),
+    "Add user data to an instance that has none": edit("EC2::Instance UserData", None, "Yg=="),
     "Give an instance a profile": edit("EC2::Instance IamInstanceProfile", None, "admin"),
     "Add a layer or replace function code": edit(
         "Lambda::Function Layers", None, ["arn:aws:lambda:eu-west-1:111122223333:layer:a:1"]

@@ -31,9 +31,11 @@ ACCOUNT = "111122223333"
 
 @each_parent
 def test_requests_match_the_service_model(parent: ParentType) -> None:
-    get_model = partial(get_operation_model, parent.service)
     for collection in parent.children:
-        assert get_model(collection.created_by)
+        service = collection.calls[0].service or parent.service
+        get_model = partial(get_operation_model, service)
+        # Only another service can create a child that has no `created_by`, as AWS RAM does.
+        assert not collection.created_by or get_model(collection.created_by)
         requests: list[Call | Write] = [*collection.calls, *collection.writes]
         for request in requests:
             if isinstance(request.params, Mapping):
@@ -42,7 +44,7 @@ def test_requests_match_the_service_model(parent: ParentType) -> None:
                 )
         for call in collection.calls:
             assert find_shape(get_model(call.operation).output_shape, str(call.result_path))
-            assert not call.paginate or call.operation in load_paginators(parent.service)
+            assert call.paginate is not True or call.operation in load_paginators(service)
         if collection.list_children is None:
             listing = collection.calls[0]
             fields = re.findall(r"\{child\.(\w+)", repr(collection.removal))
@@ -75,7 +77,8 @@ def test_every_request_has_a_real_iam_action_and_a_bundled_service() -> None:
     assert {parent.service for parent in PARENTS} <= list_called_services()
     for parent in PARENTS:
         reads = {
-            get_iam_action(parent.service, call.operation) for call in parent.child_spec.extra_read_calls
+            call.action or get_iam_action(call.service or parent.service, call.operation)
+            for call in parent.child_spec.extra_read_calls
         }
         assert reads <= {*list_read_actions([parent.name])}
         assert {*reads, *list_removal_actions([parent.name])} - known == set()

@@ -213,7 +213,8 @@ def _iter_child_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
 
 
 def _get_read_actions(spec: ResourceType) -> set[str]:
-    return _get_actions(spec, (*spec.calls, *spec.extra_read_calls))
+    calls = (*spec.calls, *spec.extra_read_calls)
+    return _get_actions(spec, calls) | {action for call in calls for action in call.dependent_actions}
 
 
 def _get_write_actions(spec: ResourceType) -> set[str]:

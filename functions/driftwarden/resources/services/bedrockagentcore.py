@@ -6,12 +6,14 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.attached_policies import build_optional_policy
+from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType
 from driftwarden.resources.spec.converters import capitalize_keys, map_items, tag_map
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.tagging_api import build_tags_call
+from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import WatchedField, watch_additions
 
@@ -26,7 +28,19 @@ def _convert_protocol(configuration: Mapping[str, Any]) -> Any:
     return capitalize_keys()(configuration)
 
 
-RUNTIME = ResourceType(
+def _build_policy(arn: str) -> ChildCollection:
+    declared_by = (DeclaredBy("AWS::BedrockAgentCore::ResourcePolicy", parent="ResourceArn"),)
+    return build_optional_policy(
+        "GetResourcePolicy",
+        {"resourceArn": arn},
+        "policy",
+        *_NOT_FOUND_CODES,
+        arn=arn,
+        declared_by=declared_by,
+    )
+
+
+RUNTIME = ParentType(
     name="AWS::BedrockAgentCore::Runtime",
     service=_SERVICE,
     camel_case_api=True,
@@ -42,6 +56,7 @@ RUNTIME = ResourceType(
             when=stack_expects("Tags"),
         ),
     ),
+    children=(_build_policy(build_arn_template("bedrock-agentcore", "runtime/{name}")),),
     uncaptured=(
         "CapacityProviderConfiguration",
         "FilesystemConfigurations",
@@ -73,6 +88,16 @@ RUNTIME = ResourceType(
         "Tags": Prop(tag_map, response_path="tags"),
     },
     writes=(CLOUD_CONTROL_WRITE,),
+)
+
+
+RUNTIME_ENDPOINT = ParentType(
+    name="AWS::BedrockAgentCore::RuntimeEndpoint", service=_SERVICE, children=(_build_policy("{id}"),)
+)
+GATEWAY = ParentType(
+    name="AWS::BedrockAgentCore::Gateway",
+    service=_SERVICE,
+    children=(_build_policy(build_arn_template("bedrock-agentcore", "gateway/{id}")),),
 )
 
 

@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.attached_policies import build_optional_policy
+from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, mutually_exclusive, only_with
@@ -203,8 +205,21 @@ TRAIL = ResourceType(
     writes=(_UPDATE, _DELIVER, _SELECT, _INSIGHTS, _TAGS, _START, _STOP),
 )
 
-DASHBOARD = ResourceType(
+_POLICY = build_optional_policy(
+    "GetResourcePolicy",
+    {"ResourceArn": "{id}"},
+    "ResourcePolicy",
+    "ResourceNotFoundException",
+    "ResourcePolicyNotFoundException",
+    declared_by=(DeclaredBy("AWS::CloudTrail::ResourcePolicy", parent="ResourceArn"),),
+)
+
+CHANNEL = ParentType(name="AWS::CloudTrail::Channel", service="cloudtrail", children=(_POLICY,))
+
+DASHBOARD = ParentType(
     name="AWS::CloudTrail::Dashboard",
+    service="cloudtrail",
+    children=(_POLICY,),
     properties={
         "Widgets.*.QueryParameters": Prop(
             kind=ComparisonKind.ORDERED, evidence="query parameters are positional"
@@ -213,8 +228,10 @@ DASHBOARD = ResourceType(
 )
 
 
-EVENT_DATA_STORE = ResourceType(
+EVENT_DATA_STORE = ParentType(
     name="AWS::CloudTrail::EventDataStore",
+    service="cloudtrail",
+    children=(_POLICY,),
     properties={
         "AdvancedEventSelectors": Prop(
             initial_value=[{"FieldSelectors": [{"Field": "eventCategory", "Equals": ["Management"]}]}],

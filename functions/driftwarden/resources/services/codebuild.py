@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, build_optional_policy
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.children import ChildCollection, ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
     capitalize_keys,
@@ -16,16 +19,13 @@ from driftwarden.resources.spec.converters import (
     to_request_value,
 )
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.iam_actions import (
-    VPC_LOOKUPS,
-)
+from driftwarden.resources.spec.iam_actions import VPC_LOOKUPS
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField, watch_elements
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write
@@ -224,7 +224,22 @@ def _list_bucket_owner_access(context: ResourceRead) -> list[str]:
     return [f"{item.get('location')} {item['bucketOwnerAccess']}" for item in shared]
 
 
-PROJECT = ResourceType(
+def _build_policy(arn: str) -> ChildCollection:
+    return build_optional_policy(
+        "GetResourcePolicy",
+        {"resourceArn": arn},
+        "policy",
+        "ResourceNotFoundException",
+        arn=arn,
+        declared_by=(RESOURCE_SHARE,),
+    )
+
+
+REPORT_GROUP = ParentType(
+    name="AWS::CodeBuild::ReportGroup", service="codebuild", children=(_build_policy("{id}"),)
+)
+
+PROJECT = ParentType(
     name="AWS::CodeBuild::Project",
     attributes={"Arn": build_arn_template("codebuild", "project/{id}")},
     camel_case_api=True,
@@ -238,6 +253,7 @@ PROJECT = ResourceType(
             max_names=100,
         ),
     ),
+    children=(replace(_build_policy(build_arn_template("codebuild", "project/{name}")), is_costly=True),),
     uncaptured=("Triggers",),
     creation_marker="created",
     non_schema_fields={

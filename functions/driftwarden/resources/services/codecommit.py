@@ -6,7 +6,6 @@ from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import capitalize_keys, map_items, tag_list
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
@@ -35,7 +34,7 @@ REPOSITORY = ResourceType(
             result_path="triggers",
             result_key="triggers",
             default=[],
-            when=stack_expects("Triggers"),
+            optional=("Triggers",),
         ),
     ),
     uncaptured=("Triggers",),
@@ -44,6 +43,7 @@ REPOSITORY = ResourceType(
         # The first push sets it.
         "DefaultBranch": WatchedField("defaultBranch"),
     },
+    read_formats={"Triggers": 1},
     properties={
         "KmsKeyId": Prop(empty="", initial_value=UNKNOWN, evidence="CreateRepository reference"),
         "RepositoryDescription": Prop(empty=""),
@@ -53,6 +53,7 @@ REPOSITORY = ResourceType(
             map_items(capitalize_keys()),
             response_path="triggers",
             kind=KeyedList(("Name",)),
+            never_defaulted=True,
             evidence=TERRAFORM,
         ),
     },

@@ -21,7 +21,7 @@ from driftwarden.resources.spec.converters import json_document, map_items, non_
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate, stack_expects
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
@@ -96,6 +96,15 @@ _FILE_SYSTEM_CHILDREN = (
     ),
 )
 
+
+def _read_replication(context: ResourceRead) -> Any:
+    """Return where the file system is copied to. EFS also returns the configuration for its destination."""
+    destinations = context.get("replication")
+    if destinations is ABSENT or any(item.get("FileSystemId") == context.id for item in destinations):
+        return ABSENT
+    return {"Destinations": map_items(pick("FileSystemId", "Region", "RoleArn"))(destinations)}
+
+
 FILE_SYSTEM = ParentType(
     name="AWS::EFS::FileSystem",
     deploy_inputs=("BypassPolicyLockoutSafetyCheck",),
@@ -136,12 +145,13 @@ FILE_SYSTEM = ParentType(
             result_key="replication",
             not_configured_codes=("ReplicationNotFound",),
             detects_deletion=False,
-            when=stack_expects("ReplicationConfiguration"),
+            optional=("ReplicationConfiguration",),
         ),
     ),
     retryable_codes=("IncorrectFileSystemLifeCycleState",),
     children=_FILE_SYSTEM_CHILDREN,
     uncaptured=("ReplicationConfiguration",),
+    read_formats={"ReplicationConfiguration": 1},
     properties={
         "AvailabilityZoneName": Prop(),
         "BackupPolicy": Prop(
@@ -192,10 +202,7 @@ FILE_SYSTEM = ParentType(
         "PerformanceMode": Prop(),
         "ProvisionedThroughputInMibps": Prop(write=_THROUGHPUT),
         "ReplicationConfiguration": Prop(
-            lambda destinations: {
-                "Destinations": map_items(pick("FileSystemId", "Region", "RoleArn"))(destinations)
-            },
-            response_path="replication",
+            read=_read_replication, never_defaulted=True, evidence="CreateReplicationConfiguration reference"
         ),
         "ThroughputMode": Prop(
             write=_THROUGHPUT, unset="bursting", warn="the mode cannot change again for 24 hours"

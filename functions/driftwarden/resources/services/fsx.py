@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.converters import ConvertFunction, non_empty, pick, pluck, tag_list
 from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside, downgrades
@@ -101,9 +102,17 @@ def _read_openzfs(context: ResourceRead) -> Any:
     return {**block, "RootVolumeConfiguration": pick(*declared)(context.get("root", {}))}
 
 
+def _read_undeclared_exports(context: ResourceRead) -> Any:
+    """Read who may mount the root volume, unless the template says it."""
+    if context.get(f"props.{_ROOT_VOLUME}.NfsExports") is not ABSENT:
+        return ABSENT
+    return context.get("root.NfsExports", context.get("undeclaredRoot.NfsExports"))
+
+
 def _get_security_groups(interfaces: list[Mapping[str, Any]]) -> list[str]:
     """Collect security groups from EC2 network interfaces, since FSx does not return them."""
-    return sorted({group["GroupId"] for interface in interfaces for group in interface.get("Groups") or ()})
+    groups = [group for interface in interfaces for group in interface.get("Groups") or ()]
+    return sorted(set(pluck("GroupId")(groups)))
 
 
 def _is_update_complete(update: ResourceUpdate) -> bool:
@@ -206,6 +215,14 @@ def _build_block_props(
     return {name: Prop(read=read, refuse=fixed), **inner}
 
 
+_EXPECTS_ROOT: Final = stack_expects(_ROOT_VOLUME)
+_DESCRIBE_ROOT: Final = Call(
+    "DescribeVolumes",
+    {"VolumeIds": ["{OpenZFSConfiguration.RootVolumeId}"]},
+    result_path="Volumes.0.OpenZFSConfiguration",
+    detects_deletion=False,
+)
+
 FILE_SYSTEM = ResourceType(
     name="AWS::FSx::FileSystem",
     deploy_inputs=("BackupId",),
@@ -225,15 +242,14 @@ FILE_SYSTEM = ResourceType(
             result_key="interfaces",
             detects_deletion=False,
             service="ec2",
-            when=stack_expects("SecurityGroupIds"),
+            optional=("SecurityGroupIds",),
         ),
-        Call(
-            "DescribeVolumes",
-            {"VolumeIds": ["{OpenZFSConfiguration.RootVolumeId}"]},
-            result_path="Volumes.0.OpenZFSConfiguration",
-            result_key="root",
-            detects_deletion=False,
-            when=stack_expects(_ROOT_VOLUME),
+        replace(_DESCRIBE_ROOT, result_key="root", when=_EXPECTS_ROOT),
+        replace(
+            _DESCRIBE_ROOT,
+            result_key="undeclaredRoot",
+            when=lambda context: not _EXPECTS_ROOT(context),
+            optional=("RootVolumeExports",),
         ),
     ),
     non_schema_fields={
@@ -241,7 +257,9 @@ FILE_SYSTEM = ResourceType(
             "LustreConfiguration.LogConfiguration", derived_from=("LustreConfiguration",)
         ),
         "RootSquashConfiguration": WatchedField("LustreConfiguration.RootSquashConfiguration", empty={}),
+        "RootVolumeExports": WatchedField(_read_undeclared_exports, derived_from=("OpenZFSConfiguration",)),
     },
+    read_formats={"SecurityGroupIds": 1},
     properties={
         "FileSystemType": Prop(),
         "FileSystemTypeVersion": Prop(

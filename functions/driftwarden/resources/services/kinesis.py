@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.attached_policies import build_optional_policy, build_policy_collection
 from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import tag_list, tag_map, wrap_in
@@ -16,7 +16,6 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, list_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
 
@@ -242,7 +241,7 @@ STREAM = ParentType(
     writes=(_INCREASE_RETENTION, _DECREASE_RETENTION, _MODE, _SHARDS, _SIZE, _ENCRYPTION, _MONITORING, _TAGS),
 )
 
-STREAM_CONSUMER = ResourceType(
+STREAM_CONSUMER = ParentType(
     name="AWS::Kinesis::StreamConsumer",
     not_found_codes=_NOT_FOUND,
     calls=(
@@ -253,6 +252,14 @@ STREAM_CONSUMER = ResourceType(
             status_path="ConsumerStatus",
         ),
         build_tags_call("ListTagsForResource", {"ResourceARN": "{id}"}, "Tags"),
+    ),
+    children=(
+        build_optional_policy(
+            "GetResourcePolicy",
+            {"ResourceARN": "{id}"},
+            "Policy",
+            declared_by=(DeclaredBy("AWS::Kinesis::ResourcePolicy", parent="ResourceArn"),),
+        ),
     ),
     properties={
         "ConsumerName": Prop(),

@@ -5,10 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState, SeverityLevel
+from driftwarden.resources.spec.attached_policies import parse_policy
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import (
     AccountListing,
+    Child,
     ChildCollection,
+    ChildRead,
     DeclaredBy,
     ParentType,
     Removal,
@@ -19,6 +22,7 @@ from driftwarden.resources.spec.dependencies import Dependency
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
@@ -105,7 +109,49 @@ _LOG_GROUP_ARNS = (
     build_arn_template("logs", "log-group:{id}"),
     build_arn_template("logs", "log-group:{id}:*"),
 )
+_EXPECTS_POLICY = stack_expects("ResourcePolicyDocument")
+_LOG_GROUP_ARN = build_arn_template("logs", "log-group:{id}")
+
+
+def _is_delivery_policy(policy: Child, read: ChildRead) -> bool:
+    """Match the policy that AWS attaches when a service of this account sends logs to the group.
+
+    Source: CloudWatch Logs User Guide, "Logs sent to CloudWatch Logs".
+    """
+    return all(
+        statement.get("Principal") == {"Service": "delivery.logs.amazonaws.com"}
+        and get_path(statement, "Condition.StringEquals.aws:SourceAccount") in (read.account, [read.account])
+        for statement in policy["Statement"]
+    )
+
+
+_DESCRIBE_POLICY = Call(
+    "DescribeResourcePolicies",
+    {"resourceArn": _LOG_GROUP_ARN, "policyScope": "RESOURCE"},
+    result_path="resourcePolicies",
+    not_configured_codes=_NOT_CONFIGURED,
+    when=lambda read: not _EXPECTS_POLICY(read),
+)
+
+
+def _list_added_policies(read: ChildRead) -> list[Child]:
+    return [
+        policy for item in read.fetch(_DESCRIBE_POLICY) for policy in parse_policy(item.get("policyDocument"))
+    ]
+
+
 _LOG_GROUP_CHILDREN = (
+    ChildCollection(
+        name="ResourcePolicy",
+        calls=(_DESCRIBE_POLICY,),
+        list_children=_list_added_policies,
+        is_implicit=_is_delivery_policy,
+        is_optional=True,
+        is_costly=True,
+        created_by="PutResourcePolicy",
+        effect="An added resource policy changes who has access",
+        removal="it can also contain the statements that log deliveries need",
+    ),
     ChildCollection(
         name="SubscriptionFilters",
         calls=(
@@ -196,7 +242,7 @@ LOG_GROUP = ParentType(
             result_path="resourcePolicies.0.policyDocument",
             result_key="policy",
             not_configured_codes=_NOT_CONFIGURED,
-            when=stack_expects("ResourcePolicyDocument"),
+            when=_EXPECTS_POLICY,
         ),
     ),
     batches=(

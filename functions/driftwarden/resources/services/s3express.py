@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.arns import get_arn_partition
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.s3 import rules
 from driftwarden.resources.services.s3.bucket_reads import build_bucket_call
+from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, tag_list, wrap_items
 from driftwarden.resources.spec.prop import ASSUMED_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import watch_elements
+from driftwarden.resources.spec.writes import Write
 
 
 def _build_bucket_arn(context: ResourceRead) -> Any:
@@ -38,8 +41,8 @@ def _parse_location(context: ResourceRead) -> Any:
 _NAME_PARTS: Final = 3
 
 
-def _build_call_if_declared(operation: str, name: str, result_path: str, action: str, *codes: str) -> Call:
-    return build_bucket_call(operation, name, result_path, codes, when=stack_expects(name), action=action)
+def _build_optional_call(operation: str, name: str, result_path: str, action: str, *codes: str) -> Call:
+    return build_bucket_call(operation, name, result_path, codes, optional=(name,), action=action)
 
 
 def _read_data_redundancy(context: ResourceRead) -> Any:
@@ -50,9 +53,25 @@ def _read_data_redundancy(context: ResourceRead) -> Any:
 
 _lifecycle: Final = wrap_items("Rules", rules.lifecycle_rule)
 
-DIRECTORY_BUCKET = ResourceType(
+_ARN: Final = build_arn_template("s3express", "bucket/{id}")
+_POLICY: Final = build_policy_collection(
+    "BucketPolicy",
+    Call(
+        "GetBucketPolicy",
+        {"Bucket": "{id}"},
+        not_configured_codes=("NoSuchBucketPolicy",),
+        action="s3express:GetBucketPolicy",
+    ),
+    field="Policy",
+    declared_by=(DeclaredBy("AWS::S3Express::BucketPolicy", parent="Bucket"),),
+    created_by="PutBucketPolicy",
+    delete=Write("DeleteBucketPolicy", {"Bucket": "{id}"}, action="s3express:DeleteBucketPolicy"),
+    arn=_ARN,
+)
+
+DIRECTORY_BUCKET = ParentType(
     name="AWS::S3Express::DirectoryBucket",
-    attributes={"Arn": build_arn_template("s3express", "bucket/{id}")},
+    attributes={"Arn": _ARN},
     service="s3",
     not_found_codes=("404", "NoSuchBucket"),
     calls=(
@@ -66,33 +85,36 @@ DIRECTORY_BUCKET = ResourceType(
             service="s3control",
             action="s3express:ListTagsForResource",
         ),
-        _build_call_if_declared(
+        _build_optional_call(
             "GetBucketEncryption",
             "BucketEncryption",
             "ServerSideEncryptionConfiguration.Rules",
             "s3express:GetEncryptionConfiguration",
             "ServerSideEncryptionConfigurationNotFoundError",
         ),
-        _build_call_if_declared(
+        _build_optional_call(
             "GetBucketLifecycleConfiguration",
             "LifecycleConfiguration",
             "Rules",
             "s3express:GetLifecycleConfiguration",
             "NoSuchLifecycleConfiguration",
         ),
-        _build_call_if_declared(
+        _build_optional_call(
             "ListBucketInventoryConfigurations",
             "InventoryConfigurations",
             "InventoryConfigurationList",
             "s3express:GetInventoryConfiguration",
         ),
-        _build_call_if_declared(
+        build_bucket_call(
             "ListBucketMetricsConfigurations",
             "MetricsConfigurations",
             "MetricsConfigurationList",
-            "s3express:GetMetricsConfiguration",
+            when=stack_expects("MetricsConfigurations"),
+            action="s3express:GetMetricsConfiguration",
         ),
     ),
+    children=(replace(_POLICY, is_optional=True),),
+    read_formats={"BucketEncryption": 1, "InventoryConfigurations": 1, "LifecycleConfiguration": 1},
     uncaptured=(
         "BucketEncryption",
         "InventoryConfigurations",
@@ -110,6 +132,8 @@ DIRECTORY_BUCKET = ResourceType(
         "BucketEncryption": Prop(
             wrap_items("ServerSideEncryptionConfiguration", rules.encryption_rule),
             response_path="BucketEncryption",
+            initial_value=UNKNOWN,
+            evidence="GetBucketEncryption reference",
         ),
         "BucketName": Prop(read=lambda context: context.id),
         "DataRedundancy": Prop(read=_read_data_redundancy),
@@ -117,12 +141,15 @@ DIRECTORY_BUCKET = ResourceType(
             map_items(rules.inventory),
             response_path="InventoryConfigurations",
             kind=KeyedList(("Id",)),
+            never_defaulted=True,
             evidence="PutBucketInventoryConfiguration reference",
         ),
         "LifecycleConfiguration": Prop(
             _lifecycle,
             response_path="LifecycleConfiguration",
             convert_uncaptured=lambda response: rules.flatten_lifecycle_filters(_lifecycle(response)),
+            never_defaulted=True,
+            evidence="PutBucketLifecycleConfiguration reference",
         ),
         "LifecycleConfiguration.Rules": ASSUMED_SET,
         "LifecycleConfiguration.Rules.*.Filter": Prop(

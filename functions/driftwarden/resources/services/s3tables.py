@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.attached_policies import build_optional_policy
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, ParentType
 from driftwarden.resources.spec.converters import map_items, pick, wrap_in
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
@@ -46,8 +49,12 @@ def _build_bucket_setting_call(setting: str, name: str, result_path: str = "") -
         result_path=result_path,
         result_key=name,
         not_configured_codes=_NOT_FOUND,
-        when=stack_expects(name),
+        optional=(name,),
     )
+
+
+def _only_if_expected(call: Call) -> Call:
+    return replace(call, when=stack_expects(*call.optional), optional=())
 
 
 def _build_maintenance_converter(job: str, **settings: str) -> Callable[[Any], dict[str, Any]]:
@@ -73,7 +80,7 @@ _replication_rule = pick(Destinations=("destinations", map_items(_destination)))
 _replication = pick(Role="role", Rules=("rules", map_items(_replication_rule)))
 
 
-TABLE_BUCKET = ResourceType(
+TABLE_BUCKET = ParentType(
     name="AWS::S3Tables::TableBucket",
     not_found_codes=_NOT_FOUND,
     calls=(
@@ -83,12 +90,23 @@ TABLE_BUCKET = ResourceType(
         _build_bucket_setting_call(
             "MaintenanceConfiguration", "UnreferencedFileRemoval", f"configuration.{_REMOVAL}"
         ),
-        _build_bucket_setting_call("MetricsConfiguration", "MetricsConfiguration"),
+        _only_if_expected(_build_bucket_setting_call("MetricsConfiguration", "MetricsConfiguration")),
         _build_bucket_setting_call("Replication", "ReplicationConfiguration", "configuration"),
-        _build_bucket_setting_call(
-            "StorageClass", "StorageClassConfiguration", "storageClassConfiguration.storageClass"
+        _only_if_expected(
+            _build_bucket_setting_call(
+                "StorageClass", "StorageClassConfiguration", "storageClassConfiguration.storageClass"
+            )
         ),
     ),
+    children=(
+        build_optional_policy(
+            "GetTableBucketPolicy",
+            {"tableBucketARN": "{id}"},
+            "resourcePolicy",
+            declared_by=(DeclaredBy("AWS::S3Tables::TableBucketPolicy", parent="TableBucketARN"),),
+        ),
+    ),
+    read_formats={"EncryptionConfiguration": 1, "ReplicationConfiguration": 1, "UnreferencedFileRemoval": 1},
     uncaptured=(
         "EncryptionConfiguration",
         "MetricsConfiguration",
@@ -98,13 +116,21 @@ TABLE_BUCKET = ResourceType(
     creation_marker="tableBucketId",
     properties={
         "EncryptionConfiguration": Prop(
-            pick(KMSKeyArn="kmsKeyArn", SSEAlgorithm="sseAlgorithm"), response_path="EncryptionConfiguration"
+            pick(KMSKeyArn="kmsKeyArn", SSEAlgorithm="sseAlgorithm"),
+            response_path="EncryptionConfiguration",
+            initial_value=UNKNOWN,
+            evidence="GetTableBucketEncryption reference",
         ),
         "MetricsConfiguration": Prop(
             _convert_metrics,
             response_path="MetricsConfiguration",
         ),
-        "ReplicationConfiguration": Prop(_replication, response_path="ReplicationConfiguration"),
+        "ReplicationConfiguration": Prop(
+            _replication,
+            response_path="ReplicationConfiguration",
+            never_defaulted=True,
+            evidence="PutTableBucketReplication reference",
+        ),
         "StorageClassConfiguration": Prop(wrap_in("StorageClass"), response_path="StorageClassConfiguration"),
         "TableBucketName": Prop(response_path="name"),
         "Tags": Prop(_convert_tags, response_path="tags", empty=[]),
@@ -173,18 +199,55 @@ def _add_table_identity(response: Any, context: ResourceRead) -> Any:
 
 
 def _build_table_setting_call(setting: str, result_key: str, result_path: str, *names: str) -> Call:
-    """Declare a call that runs only if one of the properties `names` has an expected value."""
+    """Declare the call that returns the properties `names`."""
     return Call(
         f"GetTable{setting}",
         {"tableBucketARN": "{main.bucketArn}", "namespace": "{main.namespaceName}", "name": "{main.name}"},
         result_path=result_path,
         result_key=result_key,
         not_configured_codes=_NOT_FOUND,
-        when=stack_expects(*names),
+        optional=names,
     )
 
 
-TABLE = ResourceType(
+_TABLE_REQUEST: Final = {
+    "tableBucketARN": "{live.TableBucketARN}",
+    "namespace": "{live.Namespace}",
+    "name": "{live.TableName}",
+}
+_GET_REPLICATION: Final = Call(
+    "GetTableReplication",
+    {"tableArn": "{tableARN}"},
+    result_path="configuration.rules",
+    when=lambda read: read.get("tableARN") is not ABSENT,
+)
+
+
+def _list_replicas(read: ChildRead) -> list[Child]:
+    return [destination for rule in read.fetch(_GET_REPLICATION) for destination in rule["destinations"]]
+
+
+_TABLE_CHILDREN: Final = (
+    build_optional_policy(
+        "GetTablePolicy",
+        _TABLE_REQUEST,
+        "resourcePolicy",
+        arn="{live.TableBucketARN}/table/*",
+        declared_by=(DeclaredBy("AWS::S3Tables::TablePolicy", parent="TableARN"),),
+    ),
+    ChildCollection(
+        name="Replicas",
+        calls=(_GET_REPLICATION,),
+        list_children=_list_replicas,
+        identity=lambda destination: destination["destinationTableBucketARN"].rpartition("/")[2],
+        is_optional=True,
+        created_by="PutTableReplication",
+        effect="An added replica copies the table to another table bucket",
+        removal="all replicas of a table share one configuration",
+    ),
+)
+
+TABLE = ParentType(
     name="AWS::S3Tables::Table",
     not_found_codes=_NOT_FOUND,
     calls=(
@@ -193,10 +256,14 @@ TABLE = ResourceType(
         _build_table_setting_call(
             "MaintenanceConfiguration", "maintenance", "configuration", "Compaction", "SnapshotManagement"
         ),
-        _build_table_setting_call(
-            "StorageClass", "class", "storageClassConfiguration.storageClass", "StorageClassConfiguration"
+        _only_if_expected(
+            _build_table_setting_call(
+                "StorageClass", "class", "storageClassConfiguration.storageClass", "StorageClassConfiguration"
+            )
         ),
     ),
+    children=_TABLE_CHILDREN,
+    read_formats={"Compaction": 1, "SnapshotManagement": 1},
     uncaptured=("Compaction", "SnapshotManagement"),
     creation_marker="createdAt",
     properties={

@@ -6,13 +6,14 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.attached_policies import build_optional_policy
+from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.tagging_api import build_tags_call
-from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 
 _NOT_FOUND: Final = ("NotFoundException", "ResourceNotFoundException", "NoSuchVectorBucket", "NoSuchBucket")
 
@@ -33,7 +34,7 @@ def _read_tags(context: ResourceRead) -> Any:
     return tag_list(context.get("tags", []))
 
 
-VECTOR_BUCKET = ResourceType(
+VECTOR_BUCKET = ParentType(
     name="AWS::S3Vectors::VectorBucket",
     reader_id=id_after("/"),
     not_found_codes=_NOT_FOUND,
@@ -44,6 +45,18 @@ VECTOR_BUCKET = ResourceType(
         ),
     ),
     creation_marker="creationTime",
+    children=(
+        build_optional_policy(
+            "GetVectorBucketPolicy",
+            {"vectorBucketName": "{id}"},
+            "policy",
+            arn=build_arn_template("s3vectors", "bucket/{id}"),
+            declared_by=(
+                DeclaredBy("AWS::S3Vectors::VectorBucketPolicy", parent="VectorBucketArn"),
+                DeclaredBy("AWS::S3Vectors::VectorBucketPolicy", parent="VectorBucketName"),
+            ),
+        ),
+    ),
     properties={
         "EncryptionConfiguration": Prop(
             _convert_encryption, response_path="vectorBucket.encryptionConfiguration"

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, parse_policy
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import json_document, tag_map
@@ -18,7 +21,6 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.sources import BUG_REPORT
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
-from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
@@ -81,7 +83,44 @@ _PUT = Write(
     finalize_request=_clear_removed_fields,
 )
 
-PARAMETER = ResourceType(
+_GET_POLICIES = Call(
+    "GetResourcePolicies",
+    {"ResourceArn": _build_arn},
+    result_path="Policies",
+    paginate=True,
+    not_configured_codes=("ResourceNotFoundException",),
+    # Only an advanced parameter can have a policy (PutResourcePolicy reference).
+    when=lambda read: read.get("live.Tier") not in ("Standard", ABSENT),
+)
+
+
+def _list_policies(read: ChildRead) -> Iterator[Child]:
+    for item in read.fetch(_GET_POLICIES):
+        for policy in parse_policy(item.get("Policy")):
+            yield {**policy, "PolicyId": item["PolicyId"], "PolicyHash": item.get("PolicyHash")}
+
+
+_POLICIES = ChildCollection(
+    name="ResourcePolicies",
+    calls=(_GET_POLICIES,),
+    list_children=_list_policies,
+    identity="PolicyId",
+    omit=("PolicyHash",),
+    declared_by=(
+        DeclaredBy(
+            "AWS::SSM::ResourcePolicy",
+            parent="ResourceArn",
+            keys=lambda record: record.physical_id.split("|"),
+        ),
+        RESOURCE_SHARE,
+    ),
+    is_optional=True,
+    created_by="PutResourcePolicy",
+    effect="An added resource policy changes who can read the parameter",
+    removal="AWS RAM may have attached it, and then its share must be deleted",
+)
+
+PARAMETER = ParentType(
     name="AWS::SSM::Parameter",
     attributes={
         "Arn": lambda parameter: (
@@ -125,6 +164,7 @@ PARAMETER = ResourceType(
         ),
         build_tag_batch("ListTagsForResource", _build_arn, "TagList"),
     ),
+    children=(_POLICIES,),
     properties={
         "AllowedPattern": Prop(response_path="described.0.AllowedPattern", empty="", write=_PUT),
         "DataType": Prop(write=_PUT),
@@ -163,8 +203,29 @@ PARAMETER = ResourceType(
 )
 
 
-DOCUMENT = ResourceType(
+_DESCRIBE_SHARES = Call(
+    "DescribeDocumentPermission",
+    {"Name": "{id}", "PermissionType": "Share"},
+    result_path="AccountIds",
+    paginate=("NextToken", "NextToken"),
+    not_configured_codes=("InvalidDocument",),
+)
+_SHARES = ChildCollection(
+    name="Shares",
+    calls=(_DESCRIBE_SHARES,),
+    list_children=lambda read: [{"AccountId": account} for account in read.fetch(_DESCRIBE_SHARES)],
+    identity="AccountId",
+    is_optional=True,
+    created_by="ModifyDocumentPermission",
+    effect="The document is shared",
+    is_public=lambda share: share["AccountId"].lower() == "all",
+    removal="other accounts may run the document",
+)
+
+DOCUMENT = ParentType(
     name="AWS::SSM::Document",
+    service="ssm",
+    children=(_SHARES,),
     properties={
         "Content": Prop(never_defaulted=True, evidence="GetDocument reference: returns the stored content"),
         "DocumentFormat": Prop(

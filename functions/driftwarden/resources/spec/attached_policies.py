@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
-from typing import Any
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any, Final
 
-from driftwarden.resources.spec.children import (
-    Child,
-    ChildCollection,
-    ChildRead,
-    DeclaredBy,
-    Removal,
-)
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, Removal
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.writes import Write
@@ -76,3 +73,53 @@ def build_policy_collection(
             allows_bulk_revert=True,
         ),
     )
+
+
+def build_optional_policy(
+    get: str,
+    params: Mapping[str, Any],
+    field: str,
+    *empty_codes: str,
+    arn: str = "{id}",
+    declared_by: tuple[DeclaredBy, ...] = (),
+) -> ChildCollection:
+    """Declare an optional `ResourcePolicy` collection, whose Get, Put and Delete operations share a name.
+
+    Args:
+        get: The operation that reads the policy, such as `GetTablePolicy`.
+        params: The parameters that name the parent, for reading and deleting.
+        field: The response field with the policy's JSON text.
+        *empty_codes: Error codes that mean "no policy", besides the parent's `not_found_codes`.
+        arn: Template of the parent's ARN.
+        declared_by: The resource types that can declare the policy.
+    """
+    noun = get.removeprefix("Get")
+    collection = build_policy_collection(
+        "ResourcePolicy",
+        Call(get, params, not_configured_codes=empty_codes),
+        field=field,
+        created_by=f"Put{noun}",
+        delete=Write(f"Delete{noun}", params),
+        arn=arn,
+        declared_by=declared_by,
+    )
+    return replace(collection, is_optional=True)
+
+
+def _is_share_policy(share: ResourceState, policy: Child) -> bool:
+    """Match the policy that AWS RAM attaches: it admits only the share's accounts and organizations."""
+    for statement in policy["Statement"]:
+        audience = str(statement.get("Principal"))
+        if "*" in audience:
+            conditions = ("StringEquals.aws:PrincipalOrgID", "ForAnyValue:StringLike.aws:PrincipalOrgPaths")
+            audience = str([get_path(statement, f"Condition.{name}") for name in conditions])
+        names = re.findall(r"\b(?:\d{12}|o-\w+|[\w-]+\.amazonaws\.com)", audience)
+        if not names or any(name not in str(share.properties.get("Principals")) for name in names):
+            return False
+    return True
+
+
+RESOURCE_SHARE: Final = DeclaredBy(
+    "AWS::RAM::ResourceShare", parent="ResourceArns", creates=_is_share_policy, is_side_effect=True
+)
+"""A share of AWS RAM, which attaches a policy to each of its resources."""

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.spec.children import parse_resource_name
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, OwnedElementsFinder, SiblingLookup
 from driftwarden.resources.spec.watched import WatchedField
@@ -70,4 +72,29 @@ def build_web_acl_field(source: str) -> WatchedField:
         ),
         set_by=("AssociateWebACL",),
         is_automatic=lambda arn: "/FMManagedWebACL" in arn,
+    )
+
+
+def build_web_acl_call(arn: str, action: str, when: Callable[[ResourceRead], bool] | None = None) -> Call:
+    """Declare the read of `WebAclArn` for a resource whose own API does not return it.
+
+    It is costly, because AWS WAF allows one such request per second.
+
+    Args:
+        arn: Template of the resource's ARN.
+        action: The IAM action of the resource's own service that AWS WAF checks.
+        when: Whether this resource can have a web ACL.
+    """
+    return Call(
+        "GetWebACLForResource",
+        {"ResourceArn": arn},
+        result_path="WebACL.ARN",
+        result_key="firewall",
+        not_configured_codes=("WAFNonexistentItemException",),
+        detects_deletion=False,
+        when=when,
+        optional=("WebAclArn",),
+        is_costly=True,
+        service="wafv2",
+        dependent_actions=("wafv2:GetWebACL", action),
     )

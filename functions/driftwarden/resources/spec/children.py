@@ -7,7 +7,7 @@ declares is an addition, which a scan reports and a revert can remove.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Protocol, TypeAlias
 
@@ -36,6 +36,9 @@ class ChildRead(ResourceRead, Protocol):
         Returns:
             The value at the call's `result_path`, or an empty list if there is none.
         """
+
+    def keep_newest(self, items: Sequence[str], count: int) -> Sequence[str]:
+        """Return the last `count` of items that each need a request. The scan names the others as a gap."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,6 +145,9 @@ class ChildCollection:
             Where additions count as drift, its added elements are reported only as additions.
         skip_reason: Given the parent's declared properties, returns why implicit children cannot be told from
             additions, or an empty string. The parent is then reported as partly compared.
+        is_optional: Whether a rejected request is a gap that does not make the scan incomplete, and the
+            children that exist at an upgrade are adopted. Set it for every collection that a release adds.
+        is_costly: Whether `drift --all` and a fleet's partial scans omit it, to save requests.
         as_declared: For schedules. Given the parent and the added children, returns the resources that would
             declare those that recur. A resource replaces the one with its logical id in the comparison.
         created_by: The operation that adds a child. It identifies CloudTrail events and the calls of CDK's
@@ -165,6 +171,8 @@ class ChildCollection:
     unless_reported: str = ""
     inline_list: str = ""
     skip_reason: Callable[[Properties], str] | None = None
+    is_optional: bool = False
+    is_costly: bool = False
     as_declared: Callable[[ResourceState, list[Child]], Iterable[ResourceState]] | None = None
     created_by: str
     level: SeverityLevel = SeverityLevel.HIGH
@@ -206,6 +214,11 @@ class ParentType(ResourceType):
 
     children: tuple[ChildCollection, ...]
     fallback_reader: ResourceType | None = None
+
+    def __post_init__(self) -> None:
+        ResourceType.__post_init__(self)
+        new_collections = {collection.name: 1 for collection in self.children if collection.is_optional}
+        object.__setattr__(self, "read_formats", {**new_collections, **self.read_formats})
 
     @property
     def child_spec(self) -> ResourceType:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Protocol
 
 from driftwarden.core.model import ABSENT, Properties, ResourceState
@@ -152,14 +153,24 @@ class ResourceUpdate(_ResourceContext, Protocol):
         """Call a function until it returns true. On timeout, return False; later requests then fail."""
 
 
-def stack_expects(*names: str) -> Callable[[ResourceRead], bool]:
-    """Build a `Call.when` condition that is true if any of these properties is declared or captured."""
+@dataclass(frozen=True, slots=True)
+class ExpectedProperties:
+    """A condition that is true if any of these properties is declared or captured."""
 
-    def is_expected(context: ResourceRead) -> bool:
+    names: tuple[str, ...]
+
+    def __call__(self, context: ResourceRead) -> bool:
         captured = context.record.observed or {}
-        return any(context.get(f"props.{name}") is not ABSENT or captured.get(name) for name in names)
+        return any(context.get(f"props.{name}") is not ABSENT or captured.get(name) for name in self.names)
 
-    return is_expected
+
+def stack_expects(*names: str) -> ExpectedProperties:
+    """Build the `Call.when` of properties that are read only if the stack expects them.
+
+    The type reference lists them. A setting that runs code, or copies, exposes or deletes data, needs
+    `Call.optional` or a child collection instead.
+    """
+    return ExpectedProperties(names)
 
 
 def read_only_if(

@@ -30,11 +30,17 @@ class Call:
         detects_deletion: Whether the type's `not_found_codes` can mean deletion. Only the type's first call
             can prove deletion; in other calls these codes are a read failure.
         when: Condition for making the call.
+        optional: The properties or watched fields of a call that is sent even if the stack expects none of
+            them, to find a setting that was added by hand. If such a request fails, they are a gap. A denial
+            or another permanent error does not make the scan incomplete, because a role may predate the call.
+        is_costly: Whether `drift --all` and a fleet's partial scans omit this call. Its `optional` names
+            must be watched fields.
         skip_if: Whether earlier responses show that nothing is configured.
         cached_path: Path of the same data in an earlier response. Like batch results, this and `skip_if` are
             trusted only while they show no drift.
         service: boto3 service name, if it differs from the type's.
         action: IAM action, if it is not `prefix:operation`.
+        dependent_actions: Other IAM actions that the service checks.
     """
 
     operation: str
@@ -49,7 +55,10 @@ class Call:
     not_configured_codes: tuple[str, ...] = ()
     detects_deletion: bool = True
     when: Callable[[ResourceRead], bool] | None = None
+    optional: tuple[str, ...] = ()
+    is_costly: bool = False
     skip_if: Callable[[ResourceRead], bool] | None = None
     cached_path: str = ""
     service: str = ""
     action: str = ""
+    dependent_actions: tuple[str, ...] = ()

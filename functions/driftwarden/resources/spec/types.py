@@ -241,6 +241,11 @@ class ResourceType:
             return {}
         return {name: prop for name, prop in self.properties.items() if "." not in name and prop.is_readable}
 
+    @property
+    def optional_properties(self) -> tuple[str, ...]:
+        """The properties that are read even if the stack does not expect them (see `Call.optional`)."""
+        return tuple(name for call in self.calls for name in call.optional)
+
     def get_response_path(self, name: str) -> str:
         """Return the dotted response path of a property."""
         return self.properties[name].response_path or f"main.{self.to_api_name(name)}"

@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import threading
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
@@ -85,6 +85,10 @@ class ChildReadContext(ReadContext):
         parent: The finished read of the parent.
         live: The parent's live properties.
         listings: Account-wide listings to use, if any.
+
+    Attributes:
+        is_unlimited: Whether `keep_newest` keeps all items.
+        skipped_count: How many items `keep_newest` dropped during the last `list_children`.
     """
 
     def __init__(
@@ -106,6 +110,8 @@ class ChildReadContext(ReadContext):
         self._listings = listings
         self._results = parent.child_responses
         self._listed_keys: list[str] = []
+        self.is_unlimited = False
+        self.skipped_count = 0
 
     def refresh(self) -> ChildReadContext:
         """Return a context for the same parent that sends every request again."""
@@ -134,6 +140,7 @@ class ChildReadContext(ReadContext):
         Implicit children are left out: those that AWS created, that are being deleted, or that are compared
         as a property of the parent.
         """
+        self.skipped_count = 0
         if collection.list_children:
             listed = collection.list_children(self)
         else:
@@ -142,6 +149,13 @@ class ChildReadContext(ReadContext):
         if collection.is_implicit:
             return [child for child in listed if not collection.is_implicit(child, self)]
         return list(listed)
+
+    def keep_newest(self, items: Sequence[str], count: int) -> Sequence[str]:
+        """Return the last `count` items, and count the others in `skipped_count`."""
+        if self.is_unlimited or len(items) <= count:
+            return items
+        self.skipped_count = len(items) - count
+        return items[-count:]
 
     def fetch(self, call: Call, **params: Any) -> Any:
         """Return the result of a call, with `params` added to its request. Raises ReadError.

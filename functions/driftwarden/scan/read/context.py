@@ -15,10 +15,7 @@ from typing import Any
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.resources.spec.partition import get_partition
-from driftwarden.resources.spec.responses import (
-    PhysicalId,
-    get_path,
-)
+from driftwarden.resources.spec.responses import PhysicalId, get_path
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.calls import CallSender, merge_pages
@@ -42,6 +39,9 @@ class ReadContext:
         denials: The error message for each property that is UNKNOWN for that reason.
         pending_values: The values that AWS has accepted but not applied, by dotted property path.
         is_changing: Whether the resource's status says that AWS is still creating or updating it.
+        optional_failures: The error for each property that is UNKNOWN because its optional call failed.
+        omits_costly_reads: Whether to leave out the calls that are `is_costly`.
+        omitted_names: The watched fields that are UNKNOWN for that reason.
     """
 
     def __init__(
@@ -72,6 +72,9 @@ class ReadContext:
         self.denials: dict[str, str] = {}
         self.pending_values: Mapping[str, Any] = {}
         self.is_changing = False
+        self.optional_failures: dict[str, ReadError] = {}
+        self.omits_costly_reads = False
+        self.omitted_names: set[str] = set()
         self._sender = CallSender(spec, access)
 
     @property

@@ -24,6 +24,7 @@ from driftwarden.core.model import (
 from driftwarden.core.property_paths import iter_nodes, iter_strings
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import (
     EmptyResponseError,
@@ -101,7 +102,8 @@ def _convert_responses(spec: ResourceType, context: ReadContext) -> dict[str, An
         for name, prop in spec.readable_properties.items()
     }
     context.denials = {name: str(value) for name, value in properties.items() if isinstance(value, ReadError)}
-    properties |= dict.fromkeys(context.denials, UNKNOWN)
+    failed = [name for name in properties if name in context.denials or name in context.optional_failures]
+    properties |= dict.fromkeys(failed, UNKNOWN)
 
     for path, prop in spec.properties.items():
         if prop.if_declared:
@@ -234,6 +236,20 @@ def _has_empty_list(response: Any, path: str) -> bool:
 
 
 def _run_sub_call(call: Call, context: ReadContext) -> Any:
+    """Return a sub-call's result. If an optional call fails, record that and return ABSENT."""
+    if call.is_costly and context.omits_costly_reads:
+        context.omitted_names.update(call.optional)
+        return ABSENT
+    try:
+        return _fetch_result(call, context)
+    except ReadError as error:
+        if not call.optional or stack_expects(*call.optional)(context):
+            raise
+        context.optional_failures.update(dict.fromkeys(call.optional, error))
+        return ABSENT
+
+
+def _fetch_result(call: Call, context: ReadContext) -> Any:
     if call.when and not call.when(context):
         return ABSENT
 

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from http import HTTPStatus
+from typing import Final
 
 from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
 
-from driftwarden.aws.denials import (
-    advise_on_denied_read,
-    find_denied_action,
-)
+from driftwarden.aws.denials import advise_on_denied_read, find_denied_action
 from driftwarden.aws.error_codes import (
     ACCESS_DENIED_CODES,
+    THROTTLING_CODES,
     describe_credential_error,
     get_error_message,
 )
@@ -23,6 +23,13 @@ from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.reads import Call
 from driftwarden.scan.read.quotas import DeadlineExceededError
+
+_REJECTION_STATUSES: Final = (
+    HTTPStatus.BAD_REQUEST,
+    HTTPStatus.NOT_FOUND,
+    HTTPStatus.METHOD_NOT_ALLOWED,
+    HTTPStatus.NOT_IMPLEMENTED,
+)
 
 
 def wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceState) -> ReadError:
@@ -62,7 +69,10 @@ def wrap_client_error(
     # Cloud Control reports some denials of its handlers under other error codes.
     denied = find_denied_action(message)
     if code not in ACCESS_DENIED_CODES and not denied:
-        return ReadError(f"{summary}. Run the scan again.", operation=operation, code=code)
+        is_permanent = _is_permanent(error, code)
+        return ReadError(
+            f"{summary}. Run the scan again.", operation=operation, code=code, is_permanent=is_permanent
+        )
 
     action = declared.action or get_iam_action(service, declared.operation)
     needed_actions: Sequence[str] = [action]
@@ -71,4 +81,12 @@ def wrap_client_error(
         if schema and schema.read_actions:
             needed_actions = schema.read_actions
     advice = advise_on_denied_read(needed_actions, message)
-    return ReadError(f"{summary}. {advice}.", operation=operation, code=code, action=denied or action)
+    return ReadError(
+        f"{summary}. {advice}.", operation=operation, code=code, action=denied or action, is_permanent=True
+    )
+
+
+def _is_permanent(error: ClientError, code: str) -> bool:
+    """Return whether the request is invalid for this resource, or the endpoint does not offer it."""
+    status = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode")
+    return status in _REJECTION_STATUSES and code not in THROTTLING_CODES

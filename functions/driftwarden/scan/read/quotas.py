@@ -59,10 +59,12 @@ _BY_OPERATION: Final = {
         ("kinesis", "ListTagsForStream", 5),
         ("logs", "DescribeLogGroups", 10),
         ("logs", "DescribeMetricFilters", 5),
+        ("logs", "DescribeResourcePolicies", 5),
         ("logs", "DescribeSubscriptionFilters", 5),
         ("logs", "GetDataProtectionPolicy", 5),
         ("logs", "ListTagsForResource", 5),
         ("sns", "ListSubscriptionsByTopic", 30),
+        ("wafv2", "GetWebACLForResource", 1),
     )
 }
 

@@ -45,6 +45,7 @@ class ScannedChildren:
         foreign: The children that other stacks declare, as suppressed differences.
         failures: Why a collection could not be compared, by its name.
         gaps: The children and collections that were skipped, although no request failed.
+        abridged: The collections that were omitted or listed in part, to save requests.
     """
 
     read: ChildReadContext
@@ -54,6 +55,7 @@ class ScannedChildren:
     foreign: list[Difference] = field(default_factory=list)
     failures: dict[str, str] = field(default_factory=dict)
     gaps: list[Gap] = field(default_factory=list)
+    abridged: set[str] = field(default_factory=set)
 
     def read_definition(self, collection: ChildCollection, path: Path) -> Any:
         """Return the definition of the child at `path`, whoever declares it, or ABSENT. Raises ReadError."""

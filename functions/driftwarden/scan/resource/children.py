@@ -41,7 +41,9 @@ def scan_children(
     reported = {item.path[0] for item in result.differences if not item.suppression}
     skipped = {gap.path for gap in result.resource.gaps}
     for collection in parent_type.children:
-        if collection.unless_reported not in reported and (collection.name,) not in skipped:
+        if collection.is_costly and children.read.omits_costly_reads:
+            children.abridged.add(collection.name)
+        elif collection.unless_reported not in reported and (collection.name,) not in skipped:
             CollectionScan(collection, children, context).run()
 
     # A list such as a role's `Policies` can show the same edit as the additions do.

@@ -74,7 +74,10 @@ class CollectionScan:
             additions = self._iter_additions(self._list_unmatched())
             found.additions.update({item.difference.path: item for item in additions})
         except ReadError as error:
-            found.failures[collection.name] = str(error)
+            if collection.is_optional and error.is_permanent:
+                self._add_unreturned_gap(str(error))
+            else:
+                found.failures[collection.name] = str(error)
         except (AttributeError, LookupError, TypeError, ValueError) as error:
             summary = log_internal_error(
                 log, f"listing {collection.name} of {found.read.record.logical_id} failed", error
@@ -86,6 +89,11 @@ class CollectionScan:
     def _list_unmatched(self) -> _Unmatched:
         collection = self._collection
         listed = self._found.read.list_children(collection)
+        if count := self._found.read.skipped_count:
+            reason = f"the oldest {count:,} were not read, because each needs a request"
+            self._found.gaps.append(Gap(path=(collection.name, "oldest"), reason=reason))
+            self._found.abridged.add(collection.name)
+
         # Try this stack first, so that other stacks are read only if a child is left.
         in_this_stack = self._exclude_declared(self._exclude_implied(listed), self._context)
         in_any_stack = self._exclude_declared(in_this_stack.children, DeclarationLookup(self._context))

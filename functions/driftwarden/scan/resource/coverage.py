@@ -33,6 +33,11 @@ def summarize_coverage(
 ) -> ResourceResult:
     """Return a resource's gaps, and its outcome before the differences are evaluated."""
     denied = list_denied_gaps(live, read_context)
+    rejected = [
+        Gap(path=(name,), reason=str(error))
+        for name, error in sorted(read_context.optional_failures.items())
+        if error.is_permanent
+    ]
     masked = [
         Gap(path=path, cause=GapCause.MASKED)
         for path in resolved.masked
@@ -58,7 +63,7 @@ def summarize_coverage(
         references_unresolved=resolved.cause is not None,
         withheld_paths=list_withheld_paths(live, read_context),
         unknown_paths=resolved.list_unknown_paths(),
-        gaps=(*masked, *resolved.gaps, *denied, *unread),
+        gaps=(*masked, *resolved.gaps, *denied, *rejected, *unread),
     )
 
 

@@ -90,6 +90,16 @@ class ResourceScanResult:
             and all(gap.reason != NOT_RETURNED_REASON for gap in self.resource.gaps)
         )
 
+    @property
+    def abridged_names(self) -> set[str]:
+        """The watched fields and child collections that were omitted or read in part, to save requests."""
+        names: set[str] = set()
+        if self.read_context:
+            names |= self.read_context.omitted_names
+        if self.children:
+            names |= self.children.abridged
+        return names
+
     def select_copy(self, target: str) -> ResourceScanResult:
         """Return the result with the expected and live values of a target's copy, if there is such a copy."""
         if copy := self.copies.get(target):

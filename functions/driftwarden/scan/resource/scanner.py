@@ -81,6 +81,7 @@ class ResourceScanner:
     See `ScanSettings` for the options. `definitions` caches the objects read from S3. The scanners of
     one scan share `account_listings` and `asset_hashes`.
     `accepted_captures` is the result of `find_accepted_captures` if the scan follows cdkd.
+    `unabridged` has the logical ids whose children are all read, whatever that costs.
     """
 
     state: StackState
@@ -92,6 +93,8 @@ class ResourceScanner:
     removes_additions: bool = False
     records_decisions: bool = False
     allows_partial_reads: bool = False
+    omits_costly_reads: bool = False
+    unabridged: Collection[str] = ()
     list_members: Callable[[str], Collection[str]] = lambda _: ()
     trusted_accounts: Collection[str] = ()
     account_listings: AccountListings = field(default_factory=AccountListings)
@@ -157,6 +160,7 @@ class ResourceScanner:
 
         read_context = create_read_context(record, self.access, self.state.records, resolved.template_values)
         read_context.allows_partial_read = self.allows_partial_reads
+        read_context.omits_costly_reads = self.omits_costly_reads and record.logical_id not in self.unabridged
         if prefetched is None:
             return self._read_and_compare(record, resolved, read_context)
         return self._compare_prefetched(record, resolved, read_context, prefetched)
@@ -188,6 +192,8 @@ class ResourceScanner:
 
         listings = self.account_listings if batched else None
         read = ChildReadContext(parent_type, result.read_context, result.live, listings)
+        read.is_unlimited = result.record.logical_id in self.unabridged
+        read.omits_costly_reads = result.read_context.omits_costly_reads
         children = ScannedChildren(read, result.resolved_baseline)
         # A list property can show the same edit as an addition. `cdkd drift` reports the list, so keep it
         # unless the additions count as drift or are to be removed.

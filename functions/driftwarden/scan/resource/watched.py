@@ -57,10 +57,12 @@ class WatchedValues:
 
     @cached_property
     def values(self) -> dict[str, Any]:
-        """The values to store, by name. One that AWS refused to return is UNKNOWN."""
+        """The values to store, by name. One that was not read is UNKNOWN."""
         if not self._read.responses:
             return {}
         values = {name: self._read_field(field) for name, field in self.fields.items()}
+        unread = values.keys() & {*self._read.optional_failures, *self._read.omitted_names}
+        values |= dict.fromkeys(unread, UNKNOWN)
         return {name: value for name, value in values.items() if value is not ABSENT}
 
     def merge(self, name: str, stored: Any) -> Any:

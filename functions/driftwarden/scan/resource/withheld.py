@@ -25,12 +25,18 @@ _VARIABLES: Final = ("Environment", "Variables")
 
 
 def list_denied_gaps(live: Properties, context: ReadContext) -> list[Gap]:
-    """Return a gap for each value whose request was denied, or that the caller cannot decrypt."""
+    """Return a fixable gap for each value whose request failed, or that the caller cannot decrypt."""
     gaps = [
         Gap(path=(name,), reason=f"{name} not compared: {reason}", fixable=True)
         for name, reason in context.denials.items()
     ]
+    gaps += [
+        Gap(path=(name,), reason=f"{name} not compared: {error}", fixable=True)
+        for name, error in sorted(context.optional_failures.items())
+        if not error.is_permanent
+    ]
     explained = [*(gap.path for gap in gaps), *context.unmodeled_paths]
+    explained += [(name,) for name in context.optional_failures]
     for path, leaf in iter_leaves(live):
         # Any other UNKNOWN outside a list is a value that AWS could not decrypt for the caller.
         if leaf is UNKNOWN and int not in map(type, path) and not is_within(path, explained):

@@ -59,6 +59,7 @@ class NewReadAdopter:
         if snapshot.deployment:
             new_names |= get_read_formats(expected.record).keys() - snapshot.deployment.read_formats.keys()
         unread = {gap.path[0] for gap in result.resource.gaps if len(gap.path) == 1}
+        unread |= result.abridged_names
 
         adopted = [item for item in snapshot.adopted if item.path[0] in unread]
         reported = []

@@ -17,6 +17,7 @@ from driftwarden.findings.store import load_history
 from driftwarden.reports.storage.keys import build_snapshot_backup_key, build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -82,6 +83,7 @@ class SnapshotReader:
             )
         history = stored.record
         known = history.list_live_findings()
+        scanner, results = complete_abridged_reads(scanner, results, known)
 
         if snapshot is None:
             results = OpenFindingChecker(scanner, known, hasher, snapshot_id="").check_all(results)

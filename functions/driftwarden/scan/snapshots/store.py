@@ -24,6 +24,7 @@ from driftwarden.findings.model import FindingEnd, TrackedFinding
 from driftwarden.findings.store import load_history
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -94,6 +95,7 @@ class SnapshotStore:
         stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         history = self._load_history(stack)
         self.history = history or self.history
+        scanner, results = complete_abridged_reads(scanner, results, self.history.list_live_findings())
         hashes = SecretHashes(scanner, self.bucket, self._clients)
         try:
             self._objects.load(stack)

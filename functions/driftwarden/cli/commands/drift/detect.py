@@ -26,6 +26,7 @@ from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import SELECT_ALL
 from driftwarden.reports.display import format_levels, list_warnings
 from driftwarden.reports.formats import FORMATS, render_chunks
+from driftwarden.scan.resource.costly_reads import describe_omitted_reads
 from driftwarden.scan.stack import PreviewCallback
 
 if TYPE_CHECKING:
@@ -40,6 +41,7 @@ class _Totals:
     stacks_with_findings: int = 0
     uncompared: int = 0
     levels: Counter[SeverityLevel] = field(default_factory=Counter)
+    resource_types: set[str] = field(default_factory=set)
 
     def add(self, report: StackReport) -> None:
         levels = [finding.severity.level for finding in report.findings if not finding.suppression]
@@ -50,6 +52,7 @@ class _Totals:
         if not all(map(is_fully_compared, resources)):
             self.uncompared += 1
         self.levels.update(levels)
+        self.resource_types.update(resource.resource_type for resource in resources)
 
     def format(self, unlisted: int) -> str:
         """Return the line. `unlisted` is the number of sources and regions that could not be listed."""
@@ -112,6 +115,7 @@ def scan_and_report(
     # A rule may be for a resource that a partial scan did not read.
     if not only:
         _warn_about_unused_rules(session, options, rule_usage)
+    _note_omitted_reads(session, sources, totals)
     if options.all_stacks:
         session.out.print_line(totals.format(len(unreadable)))
     if totals.levels:
@@ -140,6 +144,12 @@ def _offer_responses(
         kind = source.session.store.kind
         items += iter_scanned_items(source.session, [item for item in reports if item.ref.source is kind])
     walk_through(session.out, items)
+
+
+def _note_omitted_reads(session: CommandSession, sources: Sequence[SourceStacks], totals: _Totals) -> None:
+    omitted = describe_omitted_reads(totals.resource_types)
+    if omitted and any(source.settings.omits_costly_reads for source in sources):
+        session.out.print_note(f"{omitted} To read them, name the stacks instead of using --all.")
 
 
 def _warn_about_unused_rules(session: CommandSession, options: DriftOptions, usage: RuleUsage) -> None:

@@ -47,6 +47,7 @@ class SettingsBuilder:
             strict=strict or options.accept,
             follows_cdkd=not strict,
             removes_additions=options.remove_undeclared,
+            omits_costly_reads=options.all_stacks and not options.remediates,
             ignore=rules,
         )
 

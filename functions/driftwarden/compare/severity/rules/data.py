@@ -135,6 +135,23 @@ RULES: Final = (
         reason="a lifecycle rule deletes objects earlier",
     ),
     BuiltinRule(
+        id="D-LIFE",
+        types="EMR::Cluster S3Tables::*",
+        paths="AutoTerminationPolicy.IdleTimeout SnapshotManagement.MaxSnapshotAgeHours "
+        "UnreferencedFileRemoval.*Days",
+        when=triggers.Trigger("decreases, or is set", _expires_earlier, safest=math.inf),
+        level=SeverityLevel.HIGH,
+        reason="data is deleted earlier",
+    ),
+    BuiltinRule(
+        id="D-LIFE",
+        types="EC2::Instance",
+        paths="InstanceInitiatedShutdownBehavior",
+        when=triggers.becomes("terminate"),
+        level=SeverityLevel.HIGH,
+        reason="a shutdown deletes the instance and its volumes",
+    ),
+    BuiltinRule(
         id="D-REPL",
         types="S3::Bucket",
         paths="ReplicationConfiguration.**.Bucket ReplicationConfiguration.**.Account",

@@ -128,7 +128,7 @@ RULES: Final = (
     ),
     BuiltinRule(
         id="P-WAF-SWAP",
-        types="ApiGateway::Stage AppSync::GraphQLApi",
+        types="ApiGateway::Stage AppSync::GraphQLApi Cognito::UserPool ElasticLoadBalancingV2::LoadBalancer",
         paths="WebAclArn",
         when=triggers.undirected(triggers.is_replaced, "another web ACL may block less"),
         level=SeverityLevel.HIGH,

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
+from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, build_optional_policy
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
@@ -83,4 +85,22 @@ ORIGIN_ACCESS_CONTROL = ResourceType(
             warn=RevertWarning("requests to the origin are no longer signed", becomes("never", "no-override"))
         ),
     },
+)
+
+
+_VPC_ORIGIN_ARN = "arn:{partition}:cloudfront::{account}:vpcorigin/{id}"
+
+VPC_ORIGIN = ParentType(
+    name="AWS::CloudFront::VpcOrigin",
+    service="cloudfront",
+    children=(
+        build_optional_policy(
+            "GetResourcePolicy",
+            {"ResourceArn": _VPC_ORIGIN_ARN},
+            "PolicyDocument",
+            "EntityNotFound",
+            arn=_VPC_ORIGIN_ARN,
+            declared_by=(RESOURCE_SHARE,),
+        ),
+    ),
 )

@@ -18,7 +18,7 @@ from driftwarden.resources.services.cognito.mfa_writes import (
 from driftwarden.resources.services.cognito.pool_writes import (
     UPDATE_POOL,
 )
-from driftwarden.resources.spec.attached_values import attached_by
+from driftwarden.resources.spec.attached_values import attached_by, build_web_acl_call, build_web_acl_field
 from driftwarden.resources.spec.children import (
     ParentType,
 )
@@ -84,6 +84,7 @@ USER_POOL = ParentType(
             result_key="mfa",
             not_configured_codes=("ResourceNotFoundException",),
         ),
+        build_web_acl_call("{Arn}", "cognito-idp:GetWebACLForResource"),
     ),
     children=USER_POOL_CHILDREN,
     derived_from={
@@ -97,6 +98,7 @@ USER_POOL = ParentType(
         "CustomDomain": _watch_domain("CustomDomain"),
         "DcrConfiguration": WatchedField("DcrConfiguration", empty={}, is_automatic=_is_registration_off),
         "Domain": _watch_domain("Domain"),
+        "WebAclArn": build_web_acl_field("firewall"),
     },
     properties={
         "AccountRecoverySetting": Prop(

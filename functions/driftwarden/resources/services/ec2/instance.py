@@ -10,6 +10,7 @@ from driftwarden.resources.services.applicationautoscaling import match_resource
 from driftwarden.resources.services.ec2 import instance_parts as parts
 from driftwarden.resources.services.ec2.common import TAGS
 from driftwarden.resources.spec.attached_values import attached_by
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import follows
@@ -95,7 +96,7 @@ def _find_declared_addresses(record: ResourceState, stack: SiblingLookup) -> Ite
 # Only Cloud Control updates these properties (AWS::EC2::Instance reference: "some interruptions").
 _RESTART_WARNING = "the instance is stopped and restarted, and its instance store data is lost"
 
-INSTANCE = ResourceType(
+INSTANCE = ParentType(
     name="AWS::EC2::Instance",
     deploy_inputs=("AdditionalInfo", "PropagateTagsToVolumeOnCreation"),
     attributes={
@@ -145,6 +146,8 @@ INSTANCE = ResourceType(
         "CreditSpecification": ("InstanceType",),
         "SecurityGroups": ("SecurityGroupIds",),
     },
+    children=(parts.ADDED_ASSOCIATIONS,),
+    read_formats={"InstanceInitiatedShutdownBehavior": 1, "UserData": 1},
     uncaptured=("HostId", "SsmAssociations", "UserData", "Volumes"),
     non_schema_fields={
         "AttachedInterfaces": WatchedField(
@@ -216,6 +219,7 @@ INSTANCE = ResourceType(
         "InstanceInitiatedShutdownBehavior": Prop(
             response_path="shutdown",
             default="stop",
+            inherited_from=("LaunchTemplate",),
             write=_INSTANCE_ATTRIBUTE,
             request_path="InstanceInitiatedShutdownBehavior.Value",
             warn=RevertWarning("an operating system shutdown terminates the instance", becomes("terminate")),
@@ -291,7 +295,13 @@ INSTANCE = ResourceType(
         "SubnetId": Prop(),
         "Tags": Prop(tag_list, empty=[], write=TAGS),
         "Tenancy": Prop(response_path="Placement.Tenancy"),
-        "UserData": Prop(response_path="script", warn=_RESTART_WARNING),
+        "UserData": Prop(
+            response_path="script",
+            warn=_RESTART_WARNING,
+            inherited_from=("LaunchTemplate",),
+            never_defaulted=True,
+            evidence="RunInstances reference",
+        ),
         "Volumes": Prop(
             parts.convert_volumes,
             response_path="BlockDeviceMappings",

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy
 from driftwarden.resources.spec.converters import map_items, pick, pluck, to_camel_case
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.responses import get_list, get_path
 
 _pick_volume_fields = pick(
     "VolumeType", "Iops", "Throughput", "Encrypted", "KmsKeyId", "SnapshotId", VolumeSize="Size"
@@ -162,14 +164,14 @@ def _infer_public_ip_setting(interface: Mapping[str, Any], is_running: bool) -> 
 
 
 def build_attribute_call(name: str, result_key: str) -> Call:
-    """Declare a DescribeInstanceAttribute call that runs only if the template declares `name`."""
+    """Declare a DescribeInstanceAttribute call for the property `name`."""
     return Call(
         "DescribeInstanceAttribute",
         {"InstanceId": "{id}", "Attribute": to_camel_case(name)},
         result_path=f"{name}.Value",
         result_key=result_key,
         detects_deletion=False,
-        when=stack_expects(name),
+        optional=(name,),
     )
 
 
@@ -204,3 +206,42 @@ def _read_ssm_association(summary: Mapping[str, Any], context: ResourceRead) -> 
     if parameters:
         association["AssociationParameters"] = parameters
     return association
+
+
+_MANAGEMENT_DOCUMENTS: Final = (
+    "AWS-GatherSoftwareInventory",
+    "AWS-UpdateSSMAgent",
+    "AWSQuickSetup-",
+    "AmazonGuardDuty-",
+    "AmazonInspector2-",
+)
+"""Prefixes of the documents that Quick Setup, GuardDuty and Inspector associate.
+
+No customer's document can start with `aws` or `amazon` (CreateDocument reference).
+"""
+
+
+def _is_expected_association(association: Child, read: ChildRead) -> bool:
+    """Match AWS's own associations, and the first one of each document in `SsmAssociations`."""
+    document = association["Name"]
+    if document.startswith(_MANAGEMENT_DOCUMENTS):
+        return True
+    declared = [get_path(item, "DocumentName") for item in get_list(read.properties, "SsmAssociations")]
+    same_document = [other for other in read.fetch(_LIST_ASSOCIATIONS) if other["Name"] == document]
+    return association in same_document[: declared.count(document)]
+
+
+_LIST_ASSOCIATIONS: Final = replace(ASSOCIATIONS, when=None, cached_path="associations")
+
+ADDED_ASSOCIATIONS: Final = ChildCollection(
+    name="Associations",
+    calls=(_LIST_ASSOCIATIONS,),
+    identity="AssociationId",
+    omit=("LastExecutionDate", "Overview"),
+    declared_by=(DeclaredBy("AWS::SSM::Association"),),
+    is_implicit=_is_expected_association,
+    is_optional=True,
+    created_by="CreateAssociation",
+    effect="An added association runs a document on the instance",
+    removal="an association can have other targets",
+)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.model import Properties, ResourceState
@@ -13,6 +14,7 @@ from driftwarden.resources.services.elbv2.listener_writes import (
     TLS_ONLY_PROPERTIES,
     TLS_PROTOCOLS,
 )
+from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, build_optional_policy
 from driftwarden.resources.spec.blue_green import resolve_forward_action, serves_same_targets
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -159,4 +161,15 @@ LISTENER_RULE = ResourceType(
 LISTENER_CERTIFICATE = ResourceType(
     name="AWS::ElasticLoadBalancingV2::ListenerCertificate",
     properties={"Certificates": Prop(kind=ComparisonKind.SET, evidence="AddListenerCertificates reference")},
+)
+
+
+_SHARE_POLICY = build_optional_policy(
+    "GetResourcePolicy", {"ResourceArn": "{id}"}, "Policy", "ResourceNotFound", declared_by=(RESOURCE_SHARE,)
+)
+
+TRUST_STORE = ParentType(
+    name="AWS::ElasticLoadBalancingV2::TrustStore",
+    service="elbv2",
+    children=(replace(_SHARE_POLICY, created_by="", removal="only AWS RAM can remove it"),),
 )

@@ -9,6 +9,7 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.elbv2 import common
 from driftwarden.resources.services.elbv2.children import LOAD_BALANCER_CHILDREN
+from driftwarden.resources.spec.attached_values import build_web_acl_call, build_web_acl_field
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import pick, pluck, tag_list
@@ -104,6 +105,9 @@ LOAD_BALANCER = ParentType(
         ),
         common.build_attributes_call("DescribeLoadBalancerAttributes", "LoadBalancerArn"),
         common.build_tags_call(_NOT_FOUND),
+        build_web_acl_call(
+            "{id}", "elasticloadbalancing:GetLoadBalancerWebACL", when=lambda read: "/app/" in read.id
+        ),
     ),
     batches=(
         common.build_arn_batch(
@@ -112,6 +116,7 @@ LOAD_BALANCER = ParentType(
         common.TAGS_BATCH,
     ),
     children=LOAD_BALANCER_CHILDREN,
+    non_schema_fields={"WebAclArn": build_web_acl_field("firewall")},
     properties={
         "EnablePrefixForIpv6SourceNat": Prop(write=_SUBNETS, unset="off"),
         "EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic": Prop(write=_GROUPS, unset="on"),

@@ -11,13 +11,7 @@ from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.emr.instances import convert_configuration, read_instances, uses_fleets
 from driftwarden.resources.services.emr.resizing import CAPACITIES, resize
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.converters import (
-    drop_empty_result,
-    map_items,
-    non_empty,
-    pick,
-    tag_list,
-)
+from driftwarden.resources.spec.converters import drop_empty_result, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
@@ -54,7 +48,7 @@ def _build_policy_call(name: str, result_key: str) -> Call:
         result_path=name,
         result_key=result_key,
         detects_deletion=False,
-        when=stack_expects(name),
+        optional=(name,),
     )
 
 
@@ -136,6 +130,7 @@ CLUSTER = ResourceType(
         _build_policy_call("ManagedScalingPolicy", "scaling"),
     ),
     uncaptured=("AutoTerminationPolicy", "ManagedScalingPolicy"),
+    read_formats={"AutoTerminationPolicy": 1, "ManagedScalingPolicy": 1},
     properties={
         "AdditionalInfo": Prop(unreadable_reason="no API returns it", evidence="Cluster reference"),
         "Applications": Prop(empty=[], kind=ComparisonKind.SET, evidence=TERRAFORM),
@@ -148,6 +143,8 @@ CLUSTER = ResourceType(
             warn=RevertWarning(
                 "the cluster terminates, with its data, after a shorter idle time", _shortens_idle_timeout
             ),
+            never_defaulted=True,
+            evidence="PutAutoTerminationPolicy reference",
         ),
         "BootstrapActions": Prop(map_items(_convert_bootstrap_action), response_path="bootstrap"),
         "Configurations": Prop(

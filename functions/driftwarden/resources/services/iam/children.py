@@ -35,6 +35,22 @@ def _list_login_profiles(read: ChildRead) -> list[Child]:
     return []
 
 
+def _build_credentials(name: str, listing: Call, identity: str, created_by: str) -> ChildCollection:
+    """Declare a kind of credential that no template can declare."""
+    return ChildCollection(
+        name=name,
+        calls=(listing,),
+        identity=lambda credential: credential[identity][-8:],
+        omit=(identity, "CertificateBody"),
+        is_implicit=lambda credential, _: credential["Status"] != "Active",
+        is_optional=True,
+        is_costly=True,
+        created_by=created_by,
+        effect="An added credential gives long-term access as this user",
+        removal="no template can declare it, so it may be in use",
+    )
+
+
 USER_CHILDREN = (
     ChildCollection(
         name="AccessKeys",
@@ -72,6 +88,24 @@ USER_CHILDREN = (
             warning="the user can no longer sign in to the console",
             allows_bulk_revert=True,
         ),
+    ),
+    _build_credentials(
+        "ServiceLogins",
+        Call("ListServiceSpecificCredentials", _USER, result_path="ServiceSpecificCredentials"),
+        "ServiceSpecificCredentialId",
+        "CreateServiceSpecificCredential",
+    ),
+    _build_credentials(
+        "SshPublicKeys",
+        list_call("ListSSHPublicKeys", _USER, "SSHPublicKeys"),
+        "SSHPublicKeyId",
+        "UploadSSHPublicKey",
+    ),
+    _build_credentials(
+        "SigningCertificates",
+        list_call("ListSigningCertificates", _USER, "Certificates"),
+        "CertificateId",
+        "UploadSigningCertificate",
     ),
 )
 

@@ -10,6 +10,7 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.services.lambda_.children import FUNCTION_CHILDREN, LAYER_CHILDREN
 from driftwarden.resources.services.lambda_.dependencies import FUNCTION_DEPENDENCIES
+from driftwarden.resources.services.lambda_.versions import VERSION_PERMISSIONS
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
@@ -24,21 +25,13 @@ from driftwarden.resources.spec.converters import (
     tag_map,
     wrap_in,
 )
-from driftwarden.resources.spec.iam_actions import (
-    KEY_GRANT,
-    VPC_LOOKUPS,
-)
+from driftwarden.resources.spec.iam_actions import KEY_GRANT, VPC_LOOKUPS
 from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError, get_path
-from driftwarden.resources.spec.sources import (
-    LIVE_REVERT,
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-    UNDOCUMENTED,
-)
+from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -152,7 +145,7 @@ FUNCTION = ParentType(
             when=stack_expects("FunctionScalingConfig"),
         ),
     ),
-    children=FUNCTION_CHILDREN,
+    children=(*FUNCTION_CHILDREN, VERSION_PERMISSIONS),
     to_capture_format={
         "DurableConfig": omit_field("KMSKeyArn"),
         "FileSystemConfigs": omit_field("S3FilesConfig"),

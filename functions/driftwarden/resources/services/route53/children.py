@@ -16,6 +16,7 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.writes import Write
@@ -154,5 +155,24 @@ HOSTED_ZONE_CHILDREN = (
             resources=("arn:{partition}:route53:::hostedzone/{name}",),
             warning="the name stops resolving",
         ),
+    ),
+    ChildCollection(
+        name="VpcAuthorizations",
+        calls=(
+            Call(
+                "ListVPCAssociationAuthorizations",
+                {"HostedZoneId": "{name}"},
+                result_path="VPCs",
+                paginate=True,
+                when=lambda read: bool(read.get("live.VPCs", None)),
+            ),
+        ),
+        identity="VPCId",
+        is_optional=True,
+        is_costly=True,
+        created_by="CreateVPCAssociationAuthorization",
+        level=SeverityLevel.MEDIUM,
+        effect="A VPC of another account may join the private zone, and resolve its names",
+        removal="the other account may be about to use it",
     ),
 )

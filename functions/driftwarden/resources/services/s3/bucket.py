@@ -124,6 +124,7 @@ BUCKET = ParentType(
         build_tag_batch("GetBucketTagging", "arn:{partition}:s3:::{id}", "TagSet"),
     ),
     children=BUCKET_CHILDREN,
+    read_formats={"AbacStatus": 1, "MetadataConfiguration": 1},
     uncaptured=("MetadataConfiguration", "MetadataTableConfiguration"),
     non_schema_fields={
         "InventoryEncryption": watch_elements(

@@ -16,6 +16,7 @@ _UNSUPPORTED_CODES: Final = (
 """Error codes from regions and partitions that do not support a feature."""
 
 _TOKENS: Final = ("ContinuationToken", "NextContinuationToken")
+_EXPECTS_OLDER_METADATA: Final = stack_expects("MetadataTableConfiguration")
 
 
 def build_bucket_call(
@@ -41,14 +42,19 @@ def build_bucket_call(
     )
 
 
-def _build_metadata_call(name: str, result_key: str) -> Call:
+def _build_metadata_call(name: str, result_key: str, **options: Any) -> Call:
     return build_bucket_call(
         f"GetBucket{name}",
         result_key,
         f"GetBucket{name}Result.{name}Result",
         ("MetadataConfigurationNotFound", *_UNSUPPORTED_CODES),
-        when=stack_expects(name),
+        **options,
     )
+
+
+def _may_have_new_metadata(context: ResourceRead) -> bool:
+    """The newer call also returns a configuration of the older kind, which would then look undeclared."""
+    return stack_expects("MetadataConfiguration")(context) or not _EXPECTS_OLDER_METADATA(context)
 
 
 def _is_unversioned(context: ResourceRead) -> bool:
@@ -126,10 +132,14 @@ BUCKET_CALLS: Final = (
     build_bucket_call(
         "ListBucketInventoryConfigurations", "inventory", "InventoryConfigurationList", _UNSUPPORTED_CODES
     ),
-    # Few buckets use these, so they are read only if the template declares them or cdkd captured them.
     build_bucket_call(
-        "GetBucketAbac", "abac", "AbacStatus.Status", _UNSUPPORTED_CODES, when=stack_expects("AbacStatus")
+        "GetBucketAbac", "abac", "AbacStatus.Status", _UNSUPPORTED_CODES, optional=("AbacStatus",)
     ),
-    _build_metadata_call("MetadataConfiguration", "metadata"),
-    _build_metadata_call("MetadataTableConfiguration", "metadataTable"),
+    _build_metadata_call(
+        "MetadataConfiguration",
+        "metadata",
+        when=_may_have_new_metadata,
+        optional=("MetadataConfiguration",),
+    ),
+    _build_metadata_call("MetadataTableConfiguration", "metadataTable", when=_EXPECTS_OLDER_METADATA),
 )

@@ -34,7 +34,12 @@ PROPERTIES: Final = {
         warn=RevertWarning("tag-based access control is disabled", becomes("Disabled")),
         evidence=UNDOCUMENTED,
     ),
-    "MetadataConfiguration": Prop(_METADATA, response_path="metadata"),
+    "MetadataConfiguration": Prop(
+        _METADATA,
+        response_path="metadata",
+        never_defaulted=True,
+        evidence="CreateBucketMetadataConfiguration reference",
+    ),
     "MetadataTableConfiguration": Prop(
         pick(S3TablesDestination=("S3TablesDestinationResult", _DESTINATION)), response_path="metadataTable"
     ),

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.attached_policies import build_policy_collection, parse_policy
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, Removal
-from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.writes import Write
@@ -108,7 +108,33 @@ def _get_removal_refusal(subscription: Child) -> str:
     return ""
 
 
+def _may_hide_data_protection(read: ChildRead) -> bool:
+    """Return whether a policy could exist that no property compares. FIFO topics support none."""
+    is_compared = stack_expects("DataProtectionPolicy")(read) or read.get("live.DataProtectionPolicy", None)
+    return not (is_compared or read.id.endswith(".fifo"))
+
+
+_GET_DATA_PROTECTION = Call(
+    "GetDataProtectionPolicy",
+    {"ResourceArn": "{id}"},
+    result_path="DataProtectionPolicy",
+    when=_may_hide_data_protection,
+)
+
 TOPIC_CHILDREN = (
+    ChildCollection(
+        name="DataProtection",
+        calls=(_GET_DATA_PROTECTION,),
+        # The key keeps its statements from being rated like those of an IAM policy.
+        list_children=lambda read: [
+            {"Policy": item} for item in parse_policy(read.fetch(_GET_DATA_PROTECTION))
+        ],
+        is_optional=True,
+        is_costly=True,
+        created_by="PutDataProtectionPolicy",
+        effect="An added data protection policy can block or alter messages, and report on their content",
+        removal="it may keep sensitive data from subscribers",
+    ),
     build_policy_collection(
         "TopicPolicy",
         Call("GetTopicAttributes", {"TopicArn": "{id}"}, result_path="Attributes", cached_path="main"),

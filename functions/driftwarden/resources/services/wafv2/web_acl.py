@@ -7,11 +7,11 @@ from base64 import b64decode
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState, SeverityLevel
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
-from driftwarden.resources.services.wafv2.statements import (
-    read_rules,
-)
+from driftwarden.resources.services.wafv2.statements import read_rules
+from driftwarden.resources.spec.attached_policies import build_optional_policy
+from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.dependencies import mutually_exclusive
@@ -114,7 +114,25 @@ _HANDLER: Final = UpdateHandler(
     finalize_model=_choose_search_strings, evidence="cloudformation-coverage-roadmap, report 2537"
 )
 
-WEB_ACL = ResourceType(
+_GET_LOGGING = Call(
+    "GetLoggingConfiguration",
+    {"ResourceArn": lambda read: read.get("live.Arn", read.id)},  # Cloud Control's id is no ARN.
+    result_path="LoggingConfiguration",
+)
+_LOGGING = ChildCollection(
+    name="Logging",
+    calls=(_GET_LOGGING,),
+    list_children=lambda read: list(filter(None, [read.fetch(_GET_LOGGING)])),
+    declared_by=(DeclaredBy("AWS::WAFv2::LoggingConfiguration", parent="ResourceArn"),),
+    is_implicit=lambda logging, _: bool(logging.get("ManagedByFirewallManager")),
+    is_optional=True,
+    created_by="PutLoggingConfiguration",
+    level=SeverityLevel.MEDIUM,
+    effect="Added logging copies the headers of requests to a destination",
+    removal="an investigation may need the logs",
+)
+
+WEB_ACL = ParentType(
     name="AWS::WAFv2::WebACL",
     reader_id=_build_web_acl_arn,
     attributes={"Arn": _build_web_acl_arn},
@@ -129,6 +147,7 @@ WEB_ACL = ResourceType(
             default=[],
         ),
     ),
+    children=(_LOGGING,),
     uncaptured=("ApplicationConfig", "DataProtectionConfig", "MonetizationConfig"),
     non_schema_fields={
         "ChallengeJavascriptSdkInjection": WatchedField(
@@ -171,8 +190,18 @@ WEB_ACL = ResourceType(
     update_handler=_HANDLER,
 )
 
-RULE_GROUP = ResourceType(
+RULE_GROUP = ParentType(
     name="AWS::WAFv2::RuleGroup",
+    service="wafv2",
+    children=(
+        build_optional_policy(
+            "GetPermissionPolicy",
+            {"ResourceArn": "{live.Arn}"},
+            "Policy",
+            "WAFNonexistentItemException",
+            arn="{live.Arn}",
+        ),
+    ),
     properties={
         "AvailableLabels": Prop(initial_value=UNKNOWN, evidence="RuleGroup reference"),
         "ConsumedLabels": Prop(initial_value=UNKNOWN, evidence="RuleGroup reference"),

@@ -18,6 +18,7 @@ def repository(responses: StubResponses) -> Any:
         "repositoryMetadata": {"repositoryName": "shop", "Arn": "arn:repo", "defaultBranch": "main"}
     }
     responses["codecommit:ListTagsForResource"] = {"tags": {"team": "web"}}
+    responses["codecommit:GetRepositoryTriggers"] = {"triggers": []}
     return responses
 
 
@@ -28,6 +29,7 @@ def test_reads_repository(repository: Any, read: ResourceReader) -> None:
             "RepositoryDescription": "",
             "KmsKeyId": "",
             "Tags": [{"Key": "team", "Value": "web"}],
+            "Triggers": [],
         }
     )
     assert repository.get_requests("codecommit:ListTagsForResource") == [{"resourceArn": "arn:repo"}]

@@ -13,6 +13,11 @@ ID = "eu-central-1_AbCdEfGhI"
 POOL = "AWS::Cognito::UserPool"
 
 
+@pytest.fixture(autouse=True)
+def no_web_acl(responses: StubResponses) -> None:
+    responses["wafv2:GetWebACLForResource"] = {}
+
+
 @pytest.fixture
 def pool(responses: StubResponses) -> Any:
     responses["cognito-idp:DescribeUserPool"] = {"UserPool": {"Id": ID, "Name": "customers"}}

@@ -155,7 +155,7 @@ def test_infers_public_ip_setting_only_when_known(
     assert live["SecondaryPrivateIpAddressCount"] == 1
 
 
-def test_reads_extra_attributes_only_if_declared(instance: Any, read: ResourceReader) -> None:
+def test_reads_attributes_always_and_associations_if_declared(instance: Any, read: ResourceReader) -> None:
     attribute_responses = {
         "disableApiTermination": {"DisableApiTermination": {"Value": False}},
         "userData": {"UserData": {"Value": "ZWNobw=="}},
@@ -165,8 +165,9 @@ def test_reads_extra_attributes_only_if_declared(instance: Any, read: ResourceRe
     instance["ssm:ListAssociations"] = {"Associations": [{"Name": "Patch", "AssociationId": "a-1"}]}
     instance["ssm:DescribeAssociation"] = {"AssociationDescription": {"Parameters": {"Reboot": ["no"]}}}
 
-    read("AWS::EC2::Instance", ID)
-    assert len(instance.get_requests("ec2:DescribeInstanceAttribute")) == 1
+    undeclared = assert_live(read("AWS::EC2::Instance", ID))
+    assert undeclared["UserData"] == "ZWNobw=="
+    assert "SsmAssociations" not in undeclared
 
     declared = {
         "UserData": "ZWNobyAx",

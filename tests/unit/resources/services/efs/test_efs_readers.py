@@ -16,6 +16,7 @@ def file_system(responses: StubResponses) -> Any:
     responses["efs:DescribeLifecycleConfiguration"] = {"LifecyclePolicies": []}
     responses.add_error("efs:DescribeBackupPolicy", "PolicyNotFound", status=404)
     responses.add_error("efs:DescribeFileSystemPolicy", "PolicyNotFound", status=404)
+    responses.add_error("efs:DescribeReplicationConfigurations", "ReplicationNotFound", status=404)
     return responses
 
 

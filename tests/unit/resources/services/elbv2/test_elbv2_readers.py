@@ -15,6 +15,11 @@ TARGET_GROUP = f"{ARN}:targetgroup/web/0123456789abcdef"
 LISTENER = f"{ARN}:listener/app/web/0123456789abcdef/fedcba9876543210"
 
 
+@pytest.fixture(autouse=True)
+def no_web_acl(responses: StubResponses) -> None:
+    responses["wafv2:GetWebACLForResource"] = {}
+
+
 @pytest.fixture
 def load_balancer(responses: StubResponses) -> Any:
     responses["elbv2:DescribeLoadBalancers"] = {

@@ -12,6 +12,12 @@ from tests.support.resources.responses import ResourceReader, StubResponses, ass
 CLUSTER = "AWS::EMR::Cluster"
 
 
+@pytest.fixture(autouse=True)
+def no_policies(responses: StubResponses) -> None:
+    responses["emr:GetAutoTerminationPolicy"] = {}
+    responses["emr:GetManagedScalingPolicy"] = {}
+
+
 @pytest.fixture
 def cluster(responses: StubResponses) -> Any:
     responses["emr:DescribeCluster"] = {

@@ -54,7 +54,12 @@ def test_ontap_password_is_omitted(responses: StubResponses, read: ResourceReade
 
 
 def test_openzfs_file_system_keeps_its_cache(responses: StubResponses, read: ResourceReader) -> None:
-    block = {"CopyTagsToVolumes": True, "ReadCacheConfiguration": {"SizeGiB": 1}, "RootVolumeId": "fsvol-1"}
+    block = {
+        "CopyTagsToVolumes": True,
+        "ReadCacheConfiguration": {"SizeGiB": 1},
+        "RootVolumeId": "fsvol-0123456789abcdef0",
+    }
+    responses["fsx:DescribeVolumes"] = {"Volumes": []}
     result = read_file_system(responses, read, FileSystemType="OPENZFS", OpenZFSConfiguration=block)
     assert result["OpenZFSConfiguration"] == {
         "CopyTagsToVolumes": True,

@@ -78,6 +78,8 @@ def bucket(responses: StubResponses) -> StubResponses:
         responses[f"s3:{operation}"] = {}
     for operation, code in NOT_CONFIGURED.items():
         responses.add_error(f"s3:{operation}", code, status=404)
+    responses["s3:GetBucketAbac"] = {}
+    responses.add_error("s3:GetBucketMetadataConfiguration", "MetadataConfigurationNotFound", status=404)
     return responses
 
 
@@ -500,7 +502,7 @@ def test_event_hold_is_read_if_declared(bucket: StubResponses, read: ResourceRea
     assert properties["ObjectLockConfiguration"]["Rule"]["DefaultRetention"]["DefaultEventHold"] is None
 
 
-def test_abac_and_metadata_are_read_if_declared(bucket: StubResponses, read: ResourceReader) -> None:
+def test_abac_and_metadata_are_read_although_undeclared(bucket: StubResponses, read: ResourceReader) -> None:
     tables = {
         "DestinationResult": {"TableBucketArn": "arn:b", "TableBucketType": "aws"},
         "JournalTableConfigurationResult": {
@@ -513,14 +515,7 @@ def test_abac_and_metadata_are_read_if_declared(bucket: StubResponses, read: Res
     bucket["s3:GetBucketMetadataConfiguration"] = {
         "GetBucketMetadataConfigurationResult": {"MetadataConfigurationResult": tables}
     }
-    read("AWS::S3::Bucket", "app")
-    assert not bucket.get_requests("s3:GetBucketAbac") and not bucket.get_requests(
-        "s3:GetBucketMetadataConfiguration"
-    )
-
-    properties = assert_live(
-        read("AWS::S3::Bucket", "app", {"AbacStatus": "Enabled", "MetadataConfiguration": {}})
-    )
+    properties = assert_live(read("AWS::S3::Bucket", "app"))
     assert properties["AbacStatus"] == "Enabled"
     assert properties["MetadataConfiguration"] == {
         "Destination": {"TableBucketArn": "arn:b", "TableBucketType": "aws"},
@@ -529,3 +524,11 @@ def test_abac_and_metadata_are_read_if_declared(bucket: StubResponses, read: Res
             "RecordExpiration": {"Expiration": "ENABLED", "Days": 30},
         },
     }
+
+
+def test_older_metadata_configuration_is_not_read_as_a_newer_one(
+    bucket: StubResponses, read: ResourceReader
+) -> None:
+    bucket["s3:GetBucketMetadataTableConfiguration"] = {}
+    assert_live(read("AWS::S3::Bucket", "app", {"MetadataTableConfiguration": {}}))
+    assert not bucket.get_requests("s3:GetBucketMetadataConfiguration")

@@ -28,7 +28,21 @@ def directory(responses: StubResponses) -> StubResponses:
         "Arn": "arn:aws-cn:iam::111122223333:user/a",
     }
     responses["s3control:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "red"}]}
+    responses["s3:GetBucketEncryption"] = {}
+    responses.add_error("s3:GetBucketLifecycleConfiguration", "NoSuchLifecycleConfiguration", status=404)
+    responses["s3:ListBucketInventoryConfigurations"] = {}
     return responses
+
+
+@pytest.fixture(autouse=True)
+def unconfigured_tables(responses: StubResponses) -> None:
+    for setting in (
+        "BucketEncryption",
+        "BucketMaintenanceConfiguration",
+        "BucketReplication",
+        "MaintenanceConfiguration",
+    ):
+        responses.add_error(f"s3tables:GetTable{setting}", "NotFoundException", status=404)
 
 
 def test_directory_bucket_is_tagged_by_arn_in_callers_partition(
