@@ -103,9 +103,11 @@ def test_child_that_aws_created_is_reported_once_it_is_edited(
 )
 def test_only_a_default_acl_starts_with_an_entry(is_default: bool, entry: Any, expected: bool) -> None:
     is_implicit = get_collection("EC2::NetworkAcl", "Entries").is_implicit
-    read: Any = SimpleNamespace(get={"main.IsDefault": is_default}.get)
+    read: Any = SimpleNamespace(get={"main.IsDefault": is_default, "main.Entries": [entry, entry]}.get)
+    without_pair: Any = SimpleNamespace(get={"main.IsDefault": is_default, "main.Entries": [entry]}.get)
     assert is_implicit
     assert is_implicit(entry, read) is expected
+    assert not is_implicit(entry, without_pair)
 
 
 def test_added_stage_is_reported_without_its_deployment() -> None:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.spec.converters import json_document, one_or_all, pick
+from driftwarden.resources.spec.converters import json_document, pick
 
 NOT_FOUND_CODES = ("ResourceNotFoundException",)
 NOT_CONFIGURED = ("ResourceNotFoundException", "TableNotFoundException")
@@ -64,16 +64,9 @@ def convert_ttl(response: Mapping[str, Any]) -> Any:
     return {"Enabled": True, "AttributeName": response["AttributeName"]}
 
 
-_STOPPED_STATUSES: Final = ("DISABLED", "DISABLING", "ENABLE_FAILED")
-
-
 def convert_kinesis_destinations(destinations: list[Mapping[str, Any]]) -> Any:
-    """Convert the Kinesis streaming destination that receives changes; ABSENT if there is none."""
-    convert = pick("StreamArn", "ApproximateCreationDateTimePrecision")
-    return one_or_all(
-        [
-            convert(destination)
-            for destination in destinations
-            if "StreamArn" in destination and destination.get("DestinationStatus") not in _STOPPED_STATUSES
-        ]
-    )
+    """Convert the Kinesis streaming destination that receives changes. A table has at most one."""
+    for destination in destinations:
+        if destination.get("DestinationStatus") in ("ACTIVE", "ENABLING", "UPDATING"):
+            return pick("StreamArn", "ApproximateCreationDateTimePrecision")(destination) or ABSENT
+    return ABSENT

@@ -28,10 +28,16 @@ _DEFAULT_ACL_RANGES: Final = {100: "0.0.0.0/0", 101: "::/0"}
 
 
 def _is_initial_entry(entry: Child, read: ChildRead) -> bool:
-    """Recognize the final deny entries, and the entries that allow all traffic in a VPC's default ACL."""
+    """Recognize the final deny entries, and the entries that allow all traffic in a VPC's default ACL.
+
+    AWS creates the latter in pairs, one for each direction. One that is alone shows that the ACL was edited.
+    """
     if entry["RuleNumber"] > _MAX_RULE_NUMBER:
         return True
     if entry["RuleNumber"] not in _DEFAULT_ACL_RANGES or not read.get("main.IsDefault", False):
+        return False
+    numbers = [other["RuleNumber"] for other in read.get("main.Entries", [])]
+    if numbers.count(entry["RuleNumber"]) == 1:
         return False
     traffic = (
         entry.get("RuleAction"),
