@@ -160,7 +160,7 @@ PARENTS: dict[str, tuple[str, dict[str, Any]]] = {
     "WAFv2::WebACL": (WEB_ACL, {"wafv2:GetWebACL": {"WebACL": {"Name": "shop"}}}),
 }
 """The physical id and the responses of an unedited resource, by type."""
-DECLARED = {
+DECLARED: dict[str, dict[str, Any]] = {
     "Route53::HostedZone": {"VPCs": [{"VPCId": "vpc-1", "VPCRegion": REGION}]},
     "SSM::Parameter": {"Tier": "Advanced"},
 }

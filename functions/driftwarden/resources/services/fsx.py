@@ -9,7 +9,7 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.converters import ConvertFunction, non_empty, pick, pluck, tag_list
 from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside, downgrades

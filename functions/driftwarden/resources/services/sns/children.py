@@ -108,7 +108,7 @@ def _get_removal_refusal(subscription: Child) -> str:
     return ""
 
 
-def _may_hide_data_protection(read: ChildRead) -> bool:
+def _may_hide_data_protection(read: ResourceRead) -> bool:
     """Return whether a policy could exist that no property compares. FIFO topics support none."""
     is_compared = stack_expects("DataProtectionPolicy")(read) or read.get("live.DataProtectionPolicy", None)
     return not (is_compared or read.id.endswith(".fifo"))
