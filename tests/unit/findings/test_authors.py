@@ -199,6 +199,7 @@ LIVE: Any = 7
     {
         "undo": (close(EDIT, UNDO), None, {}, [SEEN, NOW]),
         "older undo": (close(UNDO, replace(UNDO, revision=3), number=3), None, {}, [SEEN, NOW]),
+        "edit without an author": (close(replace(EDIT, author=None), UNDO), None, {}, [NOW]),
         "undo outside a partial scan": (close(EDIT, UNDO), None, {"covers": lambda _: False}, [SEEN, SEEN]),
         "reverted value": (close(EDIT, state=FindingState.REVERTED), None, {}, [SEEN]),
         "accepted value": (close(EDIT, state=FindingState.ACCEPTED), report(), {}, [NOW]),

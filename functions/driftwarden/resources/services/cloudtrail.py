@@ -11,6 +11,7 @@ from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, mutually_exclusive, only_with
+from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
@@ -91,6 +92,7 @@ def _list_insight_categories(context: ResourceRead) -> list[str]:
 
 TRAIL = ResourceType(
     name="AWS::CloudTrail::Trail",
+    logged_values=build_switch("IsLogging", on="StartLogging", off="StopLogging"),
     attributes={"Arn": build_arn_template("cloudtrail", "trail/{id}")},
     not_found_codes=_NOT_FOUND_CODES,
     calls=(

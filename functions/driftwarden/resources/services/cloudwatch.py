@@ -9,6 +9,7 @@ from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.dependencies import Dependency, excluded_by, get_number, mutually_exclusive
+from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
@@ -49,8 +50,11 @@ _PUT = Write(
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.AlarmArn}"})
 _ACTIONS_ENABLED: Final = RevertWarning("alarm actions are enabled again", lambda desired, _: bool(desired))
 
+_LOGGED_ACTIONS: Final = build_switch("ActionsEnabled", on="EnableAlarmActions", off="DisableAlarmActions")
+
 ALARM = ResourceType(
     name="AWS::CloudWatch::Alarm",
+    logged_values=_LOGGED_ACTIONS,
     attributes={"Arn": build_arn_template("cloudwatch", "alarm:{id}")},
     console_page="cloudwatch/home#alarmsV2:alarm/{id}",
     calls=(
@@ -150,6 +154,7 @@ _DISABLE_ACTIONS = Write(
 
 COMPOSITE_ALARM = ResourceType(
     name="AWS::CloudWatch::CompositeAlarm",
+    logged_values=_LOGGED_ACTIONS,
     attributes={"Arn": build_arn_template("cloudwatch", "alarm:{id}")},
     service="cloudwatch",
     properties={

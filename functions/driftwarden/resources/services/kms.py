@@ -21,6 +21,7 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
@@ -185,6 +186,10 @@ KEY = ParentType(
         build_tags_call("ListResourceTags", {"KeyId": "{main.KeyId}"}, "Tags", paginate=True),
     ),
     children=_KEY_CHILDREN,
+    logged_values=(
+        *build_switch("Enabled", on="EnableKey", off="DisableKey"),
+        *build_switch("EnableKeyRotation", on="EnableKeyRotation", off="DisableKeyRotation"),
+    ),
     derived_from={"RotationPeriodInDays": ("EnableKeyRotation",)},
     non_schema_fields={
         "KeyMaterialDeleted": WatchedField(

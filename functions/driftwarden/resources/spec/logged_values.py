@@ -25,3 +25,8 @@ class LoggedValue:
     constant: str = ""
     resolved_field: str = ""
     registered_by: tuple[str, str] | None = None
+
+
+def build_switch(path: str, *, on: str, off: str) -> tuple[LoggedValue, ...]:
+    """Return the values of two operations that set a boolean property to true and to false."""
+    return LoggedValue(on, path, constant="true"), LoggedValue(off, path, constant="false")

@@ -62,6 +62,7 @@ def test_write_under_another_source_marks_the_type(service: str, parameters: Any
     )
     assert written & list_event_sources(resource_type)
     assert not written & list_event_sources("AWS::SQS::Queue")
+    assert "cloudcontrolapi.amazonaws.com" not in written
 
 
 def test_multi_region_access_point_is_marked_in_the_region_that_logs_it() -> None:

@@ -239,10 +239,7 @@ def _rate_operation(record: Record, declaration: ResourceType, path: Path) -> Ef
         for write in declaration.writes
     )
     fields = {key.lower() for key, _ in iter_fields(request)}
-    # `SetTopicAttributes` has the name of its one property as a value.
-    attribute = get_field(request, "attributeName")
-    if attribute != path[0]:
-        fields.add(attribute.lower())
+    fields.add(get_field(request, "attributeName").lower())
     # A request with only a deploy input, such as the restart of an ECS service, changes no property.
     known_fields = (*written_properties, *declaration.deploy_inputs)
     sets_other_field = has_policy or any(name.lower() in fields for name in known_fields)

@@ -152,6 +152,7 @@ def _list_id_fields(resource_type: str) -> frozenset[str]:
         if isinstance(request.params, Mapping):
             for name, template in request.params.items():
                 if template in ("{id}", ["{id}"]):
-                    # A read can take a list, as in `GroupIds`, where a write takes a `GroupId`.
-                    fields |= {name.lower(), name.lower().removesuffix("s")}
+                    # A write has `groupId` where a read has `GroupIds`, and S3 logs `Bucket` as `bucketName`.
+                    field = name.lower()
+                    fields |= {field, field.removesuffix("s"), field + "name"}
     return frozenset(fields)

@@ -43,6 +43,9 @@ def find_written_value(record: Record, declaration: ResourceType, path: Path) ->
             return _read_logged_value(record, logged, default=UNKNOWN)
 
     name = str(path[0])
+    # `SetTopicAttributes` has the name of its one property as a value.
+    if get_field(record, "requestParameters", "attributeName") == name:
+        return _select(record["requestParameters"].get("attributeValue", UNKNOWN), path[1:])
     request_name = declaration.properties.get(name, Prop()).request_path.rpartition(".")[2]
     for key, value in iter_fields(record.get("requestParameters")):
         if key.lower() in (name.lower(), request_name.lower()):

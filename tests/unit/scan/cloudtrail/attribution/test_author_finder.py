@@ -102,6 +102,18 @@ def test_family_in_a_long_history_needs_the_registration(by_name: list[Record], 
     assert look_up_release("web", older=busy).confirmed_role == role
 
 
+def test_registration_is_no_write_of_another_property() -> None:
+    update = sign(build_service_update("web", platformVersion="web:7"), "Release", "11:30")
+    finder = FakeCloudTrail(update, register("web:7", "Admin")).create_finder(SERVICE, SINCE)
+    assert finder.find_new("Web", ("PlatformVersion",), "web:7").confirmed_role == "Release"
+
+
+def test_registration_does_not_make_an_incomplete_history_complete() -> None:
+    update = sign(build_service_update("web", taskDefinition="web:7"), "Release", "11:30")
+    finder = FakeCloudTrail(update, register("web:7", "Release"), endless="ReadOnly").create_finder(SERVICE)
+    assert finder.find_new("Web", ("TaskDefinition",), FAMILY + "web:7").has_gaps
+
+
 BY_STACK = {"invokedBy": "cloudformation.amazonaws.com"}
 
 
@@ -243,6 +255,17 @@ def test_late_writer_of_a_replaced_value_is_named(
     trail = FakeCloudTrail(*first, *late, set_timeout(130, time="12:10"))
     live: Any = 130
     assert list_roles(continue_from(trail, author).find(replace(TIMEOUT, live=live))) == roles
+
+
+def test_replaced_value_without_an_author_adds_no_writer() -> None:
+    finder = continue_from(FakeCloudTrail(set_timeout(120, time="12:10")), None, digest="0")
+    assert finder.find(TIMEOUT).confirmed_role == "Release"
+
+
+def test_writer_of_a_replaced_value_does_not_count_against_the_next_one() -> None:
+    author = FakeCloudTrail(RELEASE).look_up(since=SINCE)
+    finder = continue_from(FakeCloudTrail(RELEASE, set_timeout(120, "Other", "12:10")), author, digest="0")
+    assert finder.find(TIMEOUT).confirmed_role == "Other"
 
 
 def test_pending_author_of_an_earlier_release_is_confirmed() -> None:

@@ -130,5 +130,9 @@ def test_many_sessions_of_one_role_displace_no_other_identity() -> None:
     assert (len(identities), identities[0], identities[-2:]) == (MAX_IDENTITIES, sessions[0], tuple(others))
 
 
+def test_writers_with_one_name_are_told_apart_by_key() -> None:
+    assert len(rank_identities([Writer(key="a", person="job"), Writer(key="b", person="job")])) == 2
+
+
 def test_writers_without_a_key_are_told_apart_by_name() -> None:
     assert len(rank_identities([Writer(person="ann"), Writer(person="bob")])) == 2

@@ -62,6 +62,7 @@ LAYERS = Change("Lambda::Function", ("Layers",), ["a", "b"], ["a"])
 MANY = [f"layer-{number}" for number in range(60)]
 VARIABLE = Change("Lambda::Function", ("Environment", "Variables", "MODE"), "on")
 STATUS = Change("S3::Bucket", ("VersioningConfiguration", "Status"), "Suspended", "Enabled")
+ACTIONS = Change("CloudWatch::Alarm", ("ActionsEnabled",), False, True)
 CONFIGURE = "UpdateFunctionConfiguration"
 SET = "SetQueueAttributes"
 
@@ -126,6 +127,40 @@ SET = "SetQueueAttributes"
             "SetTopicAttributes",
             {"attributeName": "DisplayName"},
             HIDDEN,
+        ),
+        "other value of a named attribute": (
+            Change("SNS::Topic", ("DisplayName",), "a"),
+            "SetTopicAttributes",
+            {"attributeName": "DisplayName", "attributeValue": "b"},
+            OTHER,
+        ),
+        "switched off": (ACTIONS, "DisableAlarmActions", {}, SAME),
+        "switched on": (ACTIONS, "EnableAlarmActions", {}, OTHER),
+        "stopped trail": (Change("CloudTrail::Trail", ("IsLogging",), False, True), "StopLogging", {}, SAME),
+        "enabled key": (Change("KMS::Key", ("Enabled",), False, True), "EnableKey", {}, OTHER),
+        "upload without a response": (
+            Change("Lambda::Function", ("CodeSha256",), "a"),
+            "UpdateFunctionCode",
+            {},
+            HIDDEN,
+        ),
+        "end of a text": (
+            Change("IAM::Role", ("Description",), "a/b"),
+            "UpdateRole",
+            {"description": "b"},
+            OTHER,
+        ),
+        "removal of another property": (
+            RETENTION._replace(path=("KmsKeyId",)),
+            "DeleteRetentionPolicy",
+            {},
+            UNRELATED,
+        ),
+        "pair in a list": (
+            Change("ElasticLoadBalancingV2::TargetGroup", ("Attributes", "stickiness"), "on"),
+            "ModifyTargetGroupAttributes",
+            {"attributes": [{"key": "stickiness", "value": "on"}]},
+            SAME,
         ),
         "other named attribute": (
             Change("SNS::Topic", ("DisplayName",), "a"),
@@ -289,6 +324,13 @@ CONDITION = Change(
             HIDDEN,
         ),
         "other policy": (QUEUE_POLICY, SET, {"Policy": write_policy(PARTNER)}, OTHER),
+        "removed policy": (QUEUE_POLICY.undo(), SET, {"Policy": write_policy(ANYONE)}, OTHER),
+        "other Sid": (
+            QUEUE_POLICY._replace(live={"Statement": [ANYONE | {"Sid": "1"}]}),
+            SET,
+            {"Policy": write_policy(ANYONE)},
+            HIDDEN,
+        ),
         "only an attribute": (QUEUE_POLICY, SET, {"DelaySeconds": 1}, UNRELATED),
         "condition of another statement": (
             CONDITION,

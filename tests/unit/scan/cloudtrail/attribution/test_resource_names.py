@@ -64,6 +64,11 @@ PROXY = make_resource("RDS::DBProxy", "shop", {"DBProxyArn": arn("rds", "db-prox
         "empty id field": (FUNCTION, {"functionName": "", "resource": "api"}, True),
         "request that is a list": (FUNCTION, ["api"], True),
         "bucket": (make_resource("S3::Bucket", "files"), {"bucketName": "files"}, True),
+        "bucket that receives another's logs": (
+            make_resource("S3::Bucket", "files"),
+            {"bucketName": "site", "LoggingEnabled": {"TargetBucket": "files"}},
+            False,
+        ),
         "cluster of that name": (
             make_resource("RDS::DBInstance", "shop"),
             {"dBClusterIdentifier": "shop"},

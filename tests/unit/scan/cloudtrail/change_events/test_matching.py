@@ -34,7 +34,7 @@ ROWS: dict[str, tuple[str, str, dict[str, Any]]] = {
     "Login": ("Custom::Login", "orders", {}),
 }
 ATTRIBUTES: dict[str, dict[str, Any]] = {
-    "Worker": {"Arn": FUNCTION},
+    "Worker": {"Arn": FUNCTION, "Runtime": "python3.13", "Size": 1},
     "Login": {"Password": "correct-horse-battery"},
 }
 
@@ -155,6 +155,21 @@ def test_namesake_under_another_parent_has_no_author(own: str, parameters: Any, 
     index = build_index({"Web": ("AWS::ECS::Service", f"arn:aws:ecs:r:{ACCOUNT}:service/{own}/web", {})})
     ((_, write),) = match_writes(make_record("ecs", parameters), [index], KnownPrincipals())
     assert bool(write.event) is has_author
+
+
+def test_new_gateway_matches_the_vpc_in_its_response() -> None:
+    index = build_index({"Vpc": ("AWS::EC2::VPC", "vpc-1", {})})
+    event = make_record("ec2", {}, responseElements={"vpcId": "vpc-1"})
+    assert match_ids(index, event | {"eventName": "CreateNatGateway"}) == {"Vpc"}
+    assert not match_ids(index, event)
+
+
+def test_resource_without_an_id_is_not_indexed() -> None:
+    assert build_index({"Orders": ("AWS::SQS::Queue", "", {})}).resources == []
+
+
+def test_attribute_that_is_no_arn_names_no_resource(index: ResourceIndex) -> None:
+    assert not match_ids(index, make_record("lambda", {"runtime": "python3.13"}))
 
 
 def test_matches_resources_field(index: ResourceIndex) -> None:
