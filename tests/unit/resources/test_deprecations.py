@@ -40,6 +40,7 @@ EXCEPTIONS: Mapping[str, str] = {
     "ec2 DisassociateAddressRequest.PublicIp": "only the Fn::GetAtt attribute of that name is used",
     "ec2 ResponseLaunchTemplateData.ElasticGpuSpecifications": "only the instance's property has that name",
     "ecr PutImageScanningConfiguration": "no other operation sets a repository's ImageScanningConfiguration",
+    "ecs RegisterTaskDefinitionRequest.inferenceAccelerators": "only the name of a CloudTrail event is used",
     "ecs TaskDefinition.inferenceAccelerators": _DECLARABLE,
     "efs CreateTags": _IAM_ACTION,
     "eks EncryptionConfig.resources": "only the argument of `Removal` has that name",

@@ -35,10 +35,9 @@ _IDENTIFIER_FIELD: Final = re.compile(
 class WriterSearch:
     """Searches for the resources of one stack."""
 
-    def __init__(self, state: StackState, events: EventHistory, account: str) -> None:
+    def __init__(self, state: StackState, events: EventHistory) -> None:
         self._state = state
         self._events = events
-        self._account = account
 
     def has_other_writer(
         self, resource: ResourceState, changes: Sequence[Difference], effects: SideEffects, window: Window

@@ -42,7 +42,7 @@ class SideEffectChecker:
         self._state = scanner.state
         self._history = history
         self._now = now
-        self._writers = WriterSearch(self._state, events, scanner.access.clients.account_id)
+        self._writers = WriterSearch(self._state, events)
 
     def check(
         self,

@@ -165,6 +165,20 @@ class TestAuthors:
         assert "mal: SetQueueAttributes" in text
         assert "earlier writer: ana: SetQueueAttributes" in text
 
+    @pytest.mark.parametrize("is_late", [False, True])
+    def test_deletion_alerts_at_once_and_names_only_who_deleted(self, shop: Shop, is_late: bool) -> None:
+        shop.edit("ana", DelaySeconds="9")
+        shop.account.sqs.delete_queue(QueueUrl=shop.account.url)
+        deletion = shop.build_record("mal", eventName="DeleteQueue")
+        if not is_late:
+            shop.records.append(deletion)
+        assert shop.scan() == [""]
+        assert "ana" not in json.dumps(shop.alerts[0]["findings"])
+        assert ("who" in shop.alerts[0]["findings"][0]["status"]) is not is_late
+        shop.records.append(deletion)
+        assert shop.scan() == []
+        assert shop.list_authors() == {"": "probably mal"}
+
     def test_author_is_final_once_history_has_caught_up(self, shop: Shop) -> None:
         record = shop.edit("ana", VisibilityTimeout="90")
         shop.scan()
