@@ -163,7 +163,7 @@ class SnapshotDiffer:
         is_reported = any(item.path == (CODE_HASH,) for item in result.differences)
         if is_reported and self.scanner.policy.undeclared == "drift":
             return True
-        if not (result.code_hash and snapshot and snapshot.deployment):
+        if not (snapshot and snapshot.deployment):
             return False
         return bool(get_value(snapshot.deployment.observed, (CODE_HASH,)) == result.code_hash)
 

@@ -134,9 +134,8 @@ class FailureFilter:
         ]
         unread = [gap.path[:1] for gap in result.resource.gaps if gap.fixable]
         unread += [(name,) for name in apply_pending_values(result)]  # AWS changes these later.
-        if self._earlier:
-            values += self._list_displaced(self._earlier, values)
         if self._earlier and self._is_later_scan:
+            values += self._list_displaced(self._earlier, values)
             unread = [path for path in unread if overlaps(path, self._earlier.unread_paths)]
         return FailureSnapshot(
             revision=identify_failure(self.scanner.state, result.record),
@@ -179,13 +178,19 @@ class FailureFilter:
         return evidence
 
     def _find_recorded(self, item: Difference) -> DeployEvidence | None:
-        """Return the evidence that an earlier scan found for the same value, also after another failure."""
+        """Return the evidence that an earlier scan found for the same value.
+
+        An edit stays one after another failure. An explanation ends there, because that operation can have
+        replaced the value before someone put it back.
+        """
         if self._earlier is None:
             return None
         path = self.result.mask_path(item)
         for value in self._earlier.values:
-            if value.path == path and self._has_hash(item, value.hash):
-                return _parse_evidence(value)
+            evidence = _parse_evidence(value)
+            still_applies = self._is_later_scan or evidence.strength is Strength.NONE
+            if still_applies and value.path == path and self._has_hash(item, value.hash):
+                return evidence
         return None
 
     def _ask_source(self, item: Difference) -> DeployEvidence:

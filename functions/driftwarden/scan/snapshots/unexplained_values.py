@@ -116,7 +116,9 @@ class UnexplainedValueFinder:
         # value, `DeploymentChange` takes it out of the capture.
         is_written = path[0] in self.template.overwritten_properties or is_declared(self._record, path)
         is_reported = self._has_open_finding(path) and not is_written
-        if not is_reported and all(self.template.implies(item, self._captured) for item in changes):
+        is_implied = all(self.template.implies(item, self._captured) for item in changes)
+        # A failed update leaves its template, even for a resource that it did not reach.
+        if is_implied and not is_reported and self.new.may_be_updated_since(self.old):
             evidence = DeployEvidence.IMPLIED_BY_TEMPLATE
         return self.origins.find(self.result, changes, evidence, is_reported=is_reported).is_deploy
 

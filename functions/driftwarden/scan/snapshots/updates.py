@@ -88,7 +88,7 @@ def forget_values(
     snapshot: ResourceSnapshot, paths: Sequence[Path], record: ResourceState
 ) -> ResourceSnapshot:
     """Mask what the scanner captured at these paths, so that undoing the edit there is no new finding."""
-    if not (paths and snapshot.deployment):
+    if not snapshot.deployment:
         return snapshot
     observed = snapshot.deployment.observed
     for path in paths:

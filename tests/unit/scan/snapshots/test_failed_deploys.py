@@ -73,6 +73,21 @@ def test_old_value_that_is_put_back_is_an_edit(
     assert (list_drift(shop.scan()), shop.response["exitStatus"]) == ([], 1)
 
 
+@pytest.mark.parametrize("is_reopened", [True, False])
+def test_second_failure_does_not_explain_a_value_that_a_deploy_replaced(
+    shop: FailingStack, *, is_reopened: bool
+) -> None:
+    shop.scan()
+    shop.fail_update(Ssh=0)
+    assert list_drift(shop.scan()) == []
+    if is_reopened:
+        shop.save_state()  # The retry reaches the group, and then fails.
+        shop.record_events()
+    else:
+        shop.fail_update()
+    assert list_drift(shop.scan()) == ["critical"] * is_reopened
+
+
 def test_undo_of_an_edit_returns_to_the_value_that_the_failure_left(shop: FailingStack) -> None:
     shop.fail_update(Queue=90)
     statuses = []

@@ -56,6 +56,14 @@ def test_protection_that_the_new_template_omits_is_no_drift(source: str, before:
     assert resource.scan() == resource.scan() == []
 
 
+def test_template_that_was_not_applied_turns_nothing_off() -> None:
+    point = watch("cloudformation", "S3::AccessPoint", {}, {BLOCK: ALL_ON})
+    deployed_at = point.record.deployed_at
+    point.deploy({BLOCK: ACLS_ONLY}, {BLOCK: ALL_ON | {"BlockPublicPolicy": False}})
+    point.record = replace(point.record, deployed_at=deployed_at)
+    assert point.scan() == [f"{BLOCK}.BlockPublicPolicy"]
+
+
 @both_sources
 def test_protection_that_both_templates_omit_is_drift(source: str) -> None:
     earlier = {"BlockPublicPolicy": True}
