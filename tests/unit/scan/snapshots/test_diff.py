@@ -1,0 +1,206 @@
+"""Which snapshot a scan keeps for a resource, and when it reads the resource again."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import date
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from driftwarden.core.code_check import CodeCheck
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import DriftPolicy, Source
+from driftwarden.core.model import Acceptance, CurrentOutputs, FailedOperation, Outcome, StateOrigin
+from driftwarden.scan.resource.result import build_uncompared_result
+from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
+from driftwarden.scan.snapshots.document import FailureSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects
+from tests.support.scan.snapshots import NOW, TIMEOUT, Scan, build_record
+
+IT = frozenset({"It"})
+FAILURE = FailedOperation(
+    revision="1",
+    is_update=False,
+    reached=frozenset(),
+    uncertain=frozenset(),
+    unrecorded=frozenset(),
+    undeleted=frozenset(),
+    uncreated=frozenset(),
+    load_versions=list,
+)
+STORED = Scan({}, {"Setting": 1}).build_snapshot()
+ACCEPTANCE = Acceptance(id="1", path=(TIMEOUT,), accepted_by="ann", accepted_at=NOW)
+IGNORE = DriftPolicy(strict=True, undeclared="ignore")
+
+
+@pytest.fixture(autouse=True)
+def verify_code(monkeypatch: pytest.MonkeyPatch) -> Mock:
+    verify = Mock(side_effect=lambda _, results, *__: results)
+    monkeypatch.setattr("driftwarden.scan.snapshots.diff.verify_code", verify)
+    return verify
+
+
+def diff(scan: Scan, stored: ResourceSnapshot | None = STORED, **options: Any) -> ResourceDiff:
+    findings = OpenFindingChecker(scan.scanner, [], scan.hasher, "1")
+    options = {"saves_snapshots": True, **options}
+    differ = SnapshotDiffer(scanner=scan.scanner, hasher=scan.hasher, now=NOW, findings=findings, **options)
+    (result,) = differ.diff_all([scan.result], {"It": stored, "Gone": stored} if stored else {})
+    return result
+
+
+def change_deployment(**fields: Any) -> ResourceSnapshot:
+    assert STORED.deployment
+    return STORED.model_copy(update={"deployment": STORED.deployment.model_copy(update=fields)})
+
+
+@pytest.mark.parametrize(
+    ("outcome", "fields", "stored", "expected"),
+    [
+        (Outcome.NOT_SUPPORTED, {"id_verified": False}, STORED, Outcome.DELETED),
+        (Outcome.NOT_SUPPORTED, {}, STORED, Outcome.NOT_SUPPORTED),
+        (Outcome.NOT_COMPARED, {"id_verified": False}, STORED, Outcome.NOT_COMPARED),
+        (Outcome.NOT_SUPPORTED, {"id_verified": False}, None, Outcome.NOT_SUPPORTED),
+        (Outcome.NOT_SUPPORTED, {"id_verified": False, "physical_id": "new"}, STORED, Outcome.NOT_SUPPORTED),
+        (
+            Outcome.NOT_SUPPORTED,
+            {
+                "id_verified": False,
+                "current_outputs": CurrentOutputs(resolved={}, unresolved={}, paths=(), locators=("A",)),
+            },
+            STORED,
+            Outcome.NOT_SUPPORTED,
+        ),
+    ],
+)
+def test_missing_resource_is_deleted_if_an_earlier_scan_read_its_id(
+    outcome: Outcome, fields: Any, stored: Any, expected: Outcome
+) -> None:
+    scan = Scan(build_record({}, **fields), None)
+    scan.result = build_uncompared_result(scan.record, outcome)
+    result, snapshot = diff(scan, stored)
+    assert (result.resource.outcome, snapshot) == (expected, stored)
+
+
+@pytest.mark.parametrize("failure", [FAILURE, None])
+def test_deleted_resource_keeps_its_snapshot_only_in_a_failed_stack(failure: Any) -> None:
+    assert bool(diff(Scan({}, None, failed_operation=failure)).snapshot) is bool(failure)
+
+
+@pytest.mark.parametrize(
+    ("live", "fields", "state", "stored", "is_read_again"),
+    [
+        (2, {}, {}, STORED, False),
+        (2, {"used_prefetch": True}, {}, STORED, True),
+        (1, {"used_prefetch": True}, {}, STORED, False),
+        (1, {"used_prefetch": True}, {"acceptances": {"It": (ACCEPTANCE,)}}, STORED, True),
+        (1, {"differences": (Difference(path=("A",), source=Source.CAPTURE),)}, {}, STORED, False),
+        (
+            1,
+            {"differences": (Difference(path=("A",), source=Source.CAPTURE),)},
+            {},
+            change_deployment(schema_date=date.min),
+            True,
+        ),
+        (1, {}, {}, change_deployment(schema_date=date.min), False),
+    ],
+)
+def test_doubtful_read_is_repeated(
+    live: int, fields: Any, state: Any, stored: Any, *, is_read_again: bool
+) -> None:
+    scan = Scan({}, {"Setting": live}, **state).change(**fields)
+    scan.scanner = replace(scan.scanner, live={})
+    assert diff(scan, stored).result.resource.outcome is (Outcome.DELETED if is_read_again else Outcome.CLEAN)
+
+
+def test_running_deploy_changes_nothing_in_the_snapshot() -> None:
+    stored = STORED.model_copy(update={"failure": FailureSnapshot(revision="0")})
+    scan = Scan(
+        {"A": 1}, {"A": 1}, is_stable=False, origin=StateOrigin(etag="2"), acceptances={"It": (ACCEPTANCE,)}
+    )
+    assert diff(scan, stored).snapshot == stored
+
+
+@pytest.mark.parametrize(("policy", "paths", "ended"), [(None, [("Setting",)], {"1"}), (IGNORE, [], set())])
+def test_ignored_undeclared_values_neither_differ_nor_end_an_acceptance(
+    policy: Any, paths: Any, ended: Any
+) -> None:
+    result, _ = diff(Scan({}, {"Setting": 2}, policy=policy, acceptances={"It": (ACCEPTANCE,)}))
+    assert ([item.path for item in result.differences], result.ended_acceptances) == (paths, ended)
+
+
+@pytest.mark.parametrize("saves_snapshots", [True, False])
+def test_only_the_scanner_follows_the_correct_values(*, saves_snapshots: bool) -> None:
+    result, snapshot = diff(Scan({"Setting": 2}, {"Setting": 1}), saves_snapshots=saves_snapshots)
+    assert snapshot
+    assert (snapshot.correct_values != STORED.correct_values) is saves_snapshots
+    assert bool(result.resource.outdated_paths) is saves_snapshots
+
+
+def test_replaced_resource_is_captured_again() -> None:
+    scan = Scan(build_record({}, physical_id="new"), {"Setting": 2}, origin=StateOrigin(etag="2"))
+    assert diff(scan).result.differences == ()
+
+
+def test_check_of_the_code_is_stored() -> None:
+    check = CodeCheck(declaration="1")
+    snapshot = diff(Scan({}, {"Setting": 1}).change(code_check=check)).snapshot
+    assert snapshot
+    assert snapshot.code == check
+
+
+@pytest.mark.parametrize(
+    ("code_hash", "stored", "is_reported", "policy", "is_watched"),
+    [
+        ("a", change_deployment(observed={"CodeSha256": "a"}), False, None, True),
+        ("b", change_deployment(observed={"CodeSha256": "a"}), False, IGNORE, False),
+        ("b", None, True, None, True),
+        ("b", None, True, IGNORE, False),
+        ("b", None, False, None, False),
+        ("b", STORED.model_copy(update={"deployment": None}), False, None, False),
+    ],
+)
+def test_code_is_watched_if_the_next_scan_would_notice_a_change(
+    verify_code: Mock, code_hash: str, stored: Any, policy: Any, *, is_reported: bool, is_watched: bool
+) -> None:
+    scan = Scan({}, {}, policy=policy).report(*[Difference(path=("CodeSha256",))] * is_reported)
+    diff(scan.change(code_hash=code_hash), stored, saves_snapshots=False)
+    assert bool(verify_code.call_args.args[-1]) is is_watched
+
+
+@pytest.mark.parametrize(
+    ("failure", "keeps_earlier"),
+    [(FAILURE, False), (replace(FAILURE, is_update=True), True), (replace(FAILURE, uncertain=IT), True)],
+)
+def test_earlier_snapshot_is_kept_if_the_template_may_not_be_applied(
+    failure: Any, *, keeps_earlier: bool
+) -> None:
+    snapshot = diff(Scan({}, {"Setting": 1}, is_stable=False, failed_operation=failure)).snapshot
+    assert snapshot
+    assert snapshot.failure
+    assert bool(snapshot.failure.last_deployed) is keeps_earlier
+
+
+@pytest.mark.parametrize(
+    ("state", "options", "stored", "was_deployed"),
+    [
+        ({}, {}, STORED, False),
+        ({}, {}, None, False),
+        ({"origin": StateOrigin(etag="2")}, {}, STORED, True),
+        ({"deployment_started_at": ""}, {}, STORED, None),
+        ({"failed_operation": replace(FAILURE, is_update=True)}, {}, STORED, None),
+        ({}, {"history": None}, STORED, None),
+        ({}, {"events": None}, STORED, None),
+    ],
+)
+def test_side_effects_need_a_finished_deploy_and_both_histories(
+    monkeypatch: pytest.MonkeyPatch, state: Any, options: Any, stored: Any, was_deployed: Any
+) -> None:
+    separate = Mock(side_effect=lambda result, *_, **__: SeparatedSideEffects(result))
+    monkeypatch.setattr("driftwarden.scan.snapshots.diff.SideEffectFilter.separate", separate)
+    scan = Scan({}, {"Setting": 1}, **{"deployment_started_at": NOW, **state})
+    result, _ = diff(scan, stored, **{"history": Mock(), "events": Mock(), **options})
+    assert result.resource.outcome is Outcome.CLEAN
+    assert (separate.call_args and separate.call_args.kwargs["was_deployed"]) is was_deployed
