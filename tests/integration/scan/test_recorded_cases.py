@@ -146,6 +146,7 @@ def _score_case(scorer: dict[str, Any], case: dict[str, Any], monkeypatch: pytes
     _, _, unrecorded = verdict.partition("calls what was not recorded: ")
     # Secondary calls run concurrently, so the others are still made when one is denied.
     failed = isinstance(case["expected"], dict) and "throws" in case["expected"]
+    failed |= any(call.get("error", {}).get("HTTPStatusCode") == 403 for call in case["calls"])
     return "" if unrecorded in UNRECORDED_CALLS or (unrecorded and failed) else verdict
 
 

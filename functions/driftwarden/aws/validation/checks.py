@@ -18,6 +18,7 @@ from botocore.response import StreamingBody
 from driftwarden.aws.validation.required_fields import REQUIRED_FIELDS
 
 MIN_ERROR_STATUS: Final = 300
+EMPTY_BODY: Final = "an empty body"
 
 _NOT_MODIFIED: Final = 304
 _REQUEST_ID_HEADERS: Final = ("x-amzn-requestid", "x-amz-request-id", "x-amzn-request-id")
@@ -86,7 +87,7 @@ def _check_xml(model: OperationModel, body: bytes) -> str:
         is_rest = model.service_model.resolved_protocol == "rest-xml"
         if is_rest and model.http["method"] != "GET":
             return ""
-        return "an empty body"
+        return EMPTY_BODY
     if _find_xml_root(body) not in _ERROR_ROOTS:
         return ""
     return "an error with a success status"

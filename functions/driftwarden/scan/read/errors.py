@@ -16,6 +16,7 @@ from driftwarden.aws.error_codes import (
     get_error_message,
 )
 from driftwarden.aws.validation import MalformedResponseError
+from driftwarden.aws.validation.checks import EMPTY_BODY
 from driftwarden.core.advice import CHECK_DECLARATION
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ResourceState
@@ -53,7 +54,11 @@ def wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceSt
             f"got no response ({type(error).__name__}: {error}). Run the scan again; if this persists, "
             "check the network and the endpoint"
         )
-    return ReadError(f"{operation} {detail}.", operation=operation, code=type(error).__name__)
+    # Such a response was already retried, so the endpoint has nothing else to return.
+    is_permanent = isinstance(error, MalformedResponseError) and error.defect == EMPTY_BODY
+    return ReadError(
+        f"{operation} {detail}.", operation=operation, code=type(error).__name__, is_permanent=is_permanent
+    )
 
 
 def wrap_client_error(
