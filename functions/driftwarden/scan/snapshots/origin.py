@@ -56,6 +56,7 @@ class DeployEvidence(Enum):
     ATTACHMENT_CHANGED = Strength.ASSUMPTION, "A deploy changed a resource that adds to this property"
     OWNER_DEPLOYED = Strength.ASSUMPTION, "The other stack that declares this policy was deployed"
     NO_OTHER_WRITER = Strength.ASSUMPTION, "It changed during a deploy, and CloudTrail shows no other writer"
+    DEPLOY_RUNNING = Strength.ASSUMPTION, "A running deploy changes this field until it ends"
     PENDING_APPLIED = Strength.ASSUMPTION, "AWS applied a change that a deploy had left pending"
     STILL_CREATING = Strength.ASSUMPTION, "AWS is still creating the resource after a deploy in express mode"
     DETACHED_FOR_DELETION = Strength.ASSUMPTION, "CloudFormation removes it before it deletes the resource"

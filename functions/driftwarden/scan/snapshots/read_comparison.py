@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import Path
 from driftwarden.core.property_paths import overlaps
@@ -25,7 +26,7 @@ from driftwarden.scan.snapshots.hidden_changes import HiddenChanges, excuse_unav
 from driftwarden.scan.snapshots.hidden_hashes import HashChecker
 from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.origin import OriginFinder
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -132,21 +133,24 @@ class ReadComparison:
         changes = tuple(
             replace(item, kind=Kind.UNDECLARED, source=Source.SNAPSHOT, since=since, revertible=False)
             for item in self._capture.iter_changes()
-            if overlaps(item.path, open_paths) or not self._is_in_use_by_deploy(item.path)
+            if not self._is_set_by_running_deploy(item, is_reported=overlaps(item.path, open_paths))
         )
         for item in changes:
             if not overlaps(item.path, (other.path for other in differences)):
                 differences.append(item)
         return replace(result, differences=tuple(differences), snapshot_changes=changes)
 
-    def _is_in_use_by_deploy(self, path: Path) -> bool:
-        """Return whether a running deploy changes a watched field for a while, as a rolling update does."""
+    def _is_set_by_running_deploy(self, item: Difference, *, is_reported: bool) -> bool:
+        """Return whether a deploy changes a watched field for a while, as a rolling update does."""
         state = self._scanner.state
         watched = self._result.watched
         if state.is_stable or state.failed_operation or watched is None:
             return False
-        field = watched.fields.get(str(path[0]))
-        return field is not None and field.is_used_by_deploys
+        field = watched.fields.get(str(item.path[0]))
+        if field is None or not field.is_used_by_deploys:
+            return False
+        evidence = DeployEvidence.DEPLOY_RUNNING
+        return self._origins.find(self._result, [item], evidence, is_reported=is_reported).is_deploy
 
     def _add_decisions(
         self, result: ResourceScanResult, earlier: DeploymentSnapshot | None
