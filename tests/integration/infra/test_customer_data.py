@@ -19,7 +19,6 @@ SUGGESTS_DATA = re.compile(
 METADATA_ONLY = {
     "appflow:DescribeFlowExecutionRecords",
     "cloudtrail:ListQueries",
-    "iam:ListServiceSpecificCredentials",
     "logs:ListLogGroupsForQuery",
     "logs:ListScheduledQueries",
     "cleanrooms:ListProtectedQueries",
