@@ -12,7 +12,6 @@ from dataclasses import dataclass, replace
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
-from driftwarden.core.model import Path
 from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource.result import ResourceScanResult
