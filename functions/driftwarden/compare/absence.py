@@ -14,6 +14,7 @@ from driftwarden.compare.explain import Verdict, trace_rule
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.values import ValueComparator
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
+from driftwarden.core.property_paths import is_within
 
 
 @trace_rule("The value is empty, is the default, or has only tags that AWS generates.", Verdict.DEFAULT)
@@ -82,7 +83,8 @@ def _is_uncovered(comparator: ValueComparator, prop: PropertyContext) -> bool:
 def _may_be_omitted(prop: PropertyContext) -> bool:
     if prop.never_read_back:
         return True
-    return (prop.create_only or prop.deprecated) and not prop.is_read_from_service
+    proves_removal = prop.is_read_from_service and not is_within(prop.schema_path, prop.rules.immutable)
+    return (prop.create_only or prop.deprecated) and not proves_removal
 
 
 @trace_rule("AWS ignores this property together with the template's other ones.", Verdict.NOT_CHECKED)

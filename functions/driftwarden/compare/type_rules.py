@@ -25,6 +25,7 @@ class TypeRules:
         property_specs: Our own rules for each property.
         never_read_back: Paths that no read returns, such as passwords.
         deploy_inputs: Paths that only control a deployment or address the resource.
+        immutable: Paths that nobody can change or remove, even by creating the resource again.
         has_service_reader: Whether the resource is read through its service API instead of Cloud Control.
         covered: The properties that the reader can return. None if it returns a whole model.
         newer_than_reader: Paths that a schema refresh added, and that the service reader does not read.
@@ -46,6 +47,7 @@ class TypeRules:
     property_specs: Mapping[SchemaPath, Prop]
     never_read_back: frozenset[SchemaPath]
     deploy_inputs: frozenset[SchemaPath]
+    immutable: frozenset[SchemaPath]
     has_service_reader: bool
     covered: frozenset[str] | None
     newer_than_reader: frozenset[SchemaPath]
@@ -83,11 +85,13 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
 
     property_specs: dict[SchemaPath, Prop] = {}
     inputs: frozenset[SchemaPath] = frozenset()
+    immutable: frozenset[SchemaPath] = frozenset()
     defined: Mapping[str, DefinedChildren] = {}
     supplemented: frozenset[str] = frozenset()
     if spec:
         property_specs = {tuple(path.split(".")): prop for path, prop in spec.properties.items()}
         inputs = frozenset(tuple(path.split(".")) for path in spec.deploy_inputs)
+        immutable = frozenset(tuple(path.split(".")) for path in spec.immutable)
         defined = spec.defined_children
         if spec.supplement:
             supplemented = frozenset(spec.supplement.properties)
@@ -113,6 +117,7 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         # Documents with substitutions are write-only in the schema, but the service returns them.
         never_read_back=(unreadable | list_write_only(schema, reader)) - {(name,) for name in substitutions},
         deploy_inputs=inputs,
+        immutable=immutable,
         has_service_reader=reader is not None,
         covered=list_covered(reader),
         newer_than_reader=newer_than_reader,

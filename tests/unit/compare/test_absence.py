@@ -23,6 +23,7 @@ OMITTABLE = [
     ("AWS::Route53::RecordSetGroup", "Comment", "by hand"),
     ("AWS::DMS::ReplicationInstance", "AllowMajorVersionUpgrade", True),
     ("AWS::DocDB::DBInstance", "CertificateRotationRestart", True),
+    ("AWS::SNS::Subscription", "Endpoint", "https://example.org"),
     ("AWS::Location::Tracker", "PricingPlan", "RequestBasedUsage"),
 ]
 """Write-only, deprecated and required scalar properties."""

@@ -53,6 +53,8 @@ _CLEAR_REDRIVE = Write(
 SUBSCRIPTION = ResourceType(
     name="AWS::SNS::Subscription",
     deploy_inputs=("Region",),
+    # Another endpoint needs a subscription with a new ARN. GetSubscriptionAttributes does not promise it.
+    immutable=("Endpoint",),
     evidence="SetSubscriptionAttributes reference",
     not_found_codes=NOT_FOUND,
     calls=(
