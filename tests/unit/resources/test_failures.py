@@ -24,6 +24,8 @@ TYPES_WITH_CALLS = tuple(spec for spec in TYPES if spec.calls or spec.extra_read
 each_type = pytest.mark.parametrize("spec", TYPES_WITH_CALLS, ids=lambda spec: spec.name)
 
 CONDITIONAL_CALLS = {
+    ("AWS::Cognito::UserPool", "GetWebACLForResource"): "optional, for a watched field",
+    ("AWS::ElasticLoadBalancingV2::LoadBalancer", "GetWebACLForResource"): "optional, for a watched field",
     ("AWS::DynamoDB::GlobalTable", "GetResourcePolicy"): "only if a replica declares a policy",
     ("AWS::DynamoDB::GlobalTable", "ListTagsOfResource"): "only with the table's ARN",
     ("AWS::DynamoDB::GlobalTable", "DescribeScalableTargets"): "only if capacity is provisioned",
