@@ -152,7 +152,11 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
         document=build_report(context, report, is_partial=bool(selector)),
         owner=get_owner(context, state),
         inputs=replace(
-            inputs, used_rules=usage.list_used(), unconfirmed_reverts=reverts, proved_ends=snapshots.ends
+            inputs,
+            used_rules=usage.list_used(),
+            unconfirmed_reverts=reverts,
+            proved_ends=snapshots.ends,
+            handovers=snapshots.handovers,
         ),
         author_finder=_create_author_finder(event, event_history, snapshots, state),
         rules=rules,

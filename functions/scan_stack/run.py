@@ -7,11 +7,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import StackId, StackRef
 from driftwarden.findings.scan_lease import NOTHING_UNSAVED, LeaseHeld, UnsavedUpdates
 from driftwarden.reports.document import ScanReport
 from driftwarden.scan.snapshots.store import SnapshotStore
@@ -67,7 +68,11 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
     if held:
         unsaved = held.unsaved
     snapshots = SnapshotStore(
-        get_default_clients(), context.bucket, context.environment.snapshot_key_arn, unsaved.findings
+        get_default_clients(),
+        context.bucket,
+        context.environment.snapshot_key_arn,
+        unsaved.findings,
+        partial(_list_fleet_stacks, context),
     )
     try:
         with _alert_before_timeout(context, unsaved):
@@ -81,7 +86,7 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
         alerts = send_alerts(context, stored, comparison.rules)
         unsaved = lease.collect_unsaved(unsaved, stored, alerts)
         document = stored.report.document
-        _save_snapshot(snapshots, document)
+        _save_snapshot(snapshots, document, is_history_saved=stored.history.is_saved)
         schedule_rescan(context.event, document, stored.history.record)
     finally:
         lease.release(context, held, unsaved)
@@ -91,10 +96,21 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
     return build_response(stored, alerts)
 
 
-def _save_snapshot(snapshots: SnapshotStore, document: ScanReport) -> None:
+def _list_fleet_stacks(context: ScanContext) -> list[StackId]:
+    if not context.event.fleet:
+        return []
+    # Imported lazily: the scanners of listed stacks do not need it.
+    from runtime.inventory_cache import load_cached_inventory
+
+    return [member.stack_id for member in load_cached_inventory(context.bucket, context.event.fleet).members]
+
+
+def _save_snapshot(snapshots: SnapshotStore, document: ScanReport, *, is_history_saved: bool) -> None:
     """Save only outside a deployment, when live values are a reliable baseline."""
     if document.error or document.during_deployment or document.destroyed:
         return
+    if snapshots.handovers and not is_history_saved:
+        return  # Their old stack must keep the findings until this one has stored them.
     try:
         snapshots.save(is_partial=document.is_partial)
     except PublishError as error:

@@ -69,6 +69,8 @@ class Observation:
         expected_hash: The expected value in the form of `hash`, or "" if it was not known.
         references: The properties that only name resources of the stack, or None. Reading the resource can
             need them: an inline policy is found through its `Roles`.
+        listed: For an addition, the digest of its redacted definition without the details.
+        lacks_details: The request for those details failed.
         provisioned_by: `cc-api` if the resource is read through Cloud Control, or `sdk` for its own service.
         built_in_level: The severity before a rule overrode it.
         is_provisional: Only scans during a deployment saw the finding.
@@ -80,6 +82,8 @@ class Observation:
     expected: Any = None
     expected_hash: str = ""
     references: dict[str, Any] | None = None
+    listed: str = ""
+    lacks_details: bool = False
     provisioned_by: str = "sdk"
     built_in_level: SeverityLevel | None = None
     is_provisional: bool = False

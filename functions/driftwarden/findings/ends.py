@@ -73,7 +73,7 @@ def _find_proved_end(evidence: ScanEvidence, finding: TrackedFinding) -> Finding
     if evidence.document.during_deployment or _may_other_stack_be_changing(evidence, finding):
         return None
     has_left_stack = end.state in (FindingState.REMOVED, FindingState.REPLACED)
-    if has_left_stack and end.remains_live:
+    if has_left_stack and end.remains_live and not end.note:
         return _warn_if_retained(evidence, finding, end)
     return end
 

@@ -28,6 +28,7 @@ from driftwarden.core.model import (
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.unknown_values import has_unknown
+from driftwarden.findings.handover import Handover
 from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingEnd, TrackedFinding
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.redact import Redactor
@@ -47,6 +48,7 @@ class ScanInputs:
         stack_revision: Identifies the stack's deployed state.
         services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.
         proved_ends: How findings of the history ended, by key.
+        handovers: The findings of the resources that came from other stacks.
         is_deleted: Asks AWS whether the resource of a finding is gone, after it left the stack.
     """
 
@@ -62,6 +64,7 @@ class ScanInputs:
     unconfirmed_reverts: Sequence[UnconfirmedRevert] = ()
     redactor: Redactor = field(default_factory=Redactor)
     proved_ends: Mapping[str, FindingEnd] = field(default_factory=dict)
+    handovers: Sequence[Handover] = ()
     is_deleted: Callable[[TrackedFinding], bool] = lambda _: False
 
 
@@ -81,15 +84,9 @@ class ScanEvidence:
             return False
         if (resource := self._resources.get(logical_id)) is None:
             # A resource that the report lacks has left the stack, unless the stack's list of resources is
-            # empty or unreadable. The two placeholder ids are never in that list.
-            knows_all_resources = (
-                bool(self._resources) and NotComparedCause.UNREADABLE_MAP not in self._causes
-            )
-            return (
-                knows_all_resources
-                or self.document.destroyed
-                or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
-            )
+            # unreadable. The two placeholder ids are never in that list.
+            knows_all_resources = NotComparedCause.UNREADABLE_MAP not in self._causes
+            return knows_all_resources or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
         return _was_resource_compared(resource, self.inputs.records.get(logical_id))
 
     def was_path_compared(self, logical_id: str, path: Path) -> bool:

@@ -12,6 +12,7 @@ from driftwarden.findings.closing import close_finding
 from driftwarden.findings.coverage import track_coverage
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.failed_stacks import track_failure
+from driftwarden.findings.handover import receive_findings
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lost_watch import track_lost_watch
 from driftwarden.findings.model import (
@@ -45,6 +46,7 @@ def apply_scan(
     Without `authors`, no author is looked up.
     """
     document = evidence.document
+    before = receive_findings(before, evidence.inputs.handovers)
     before = move_findings(before, document)
 
     findings = _sort_and_limit(update_findings(before, evidence), before)

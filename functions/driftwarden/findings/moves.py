@@ -12,9 +12,9 @@ from dataclasses import replace
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.findings.digests import has_redacted_value, identify_value
+from driftwarden.findings.handover import close_continued
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingState, Revisions, TrackedFinding
-from driftwarden.findings.parts import Closure
+from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.revisions import restate_value
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.references import MASK
@@ -33,7 +33,8 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
         if old.key in reported:
             new = _move(old, reported[old.key], document)
             moved[new.key] = new
-            findings[old.key] = _close(old, new, document)
+            note = f"it continues on {new.logical_id} under another id"
+            findings[old.key] = close_continued(old, note, document.finished_at)
     # A finding that kept its key replaces its closed copy.
     findings.update(moved)
 
@@ -96,15 +97,3 @@ def _has_same_value(finding: TrackedFinding, reported: Finding) -> bool:
         return True
     # Two secrets look the same when redacted, so the hash of the real value must not have changed either.
     return has_redacted_value(finding.digest, reported) and not evidence.has_new_hash
-
-
-def _close(finding: TrackedFinding, moved: TrackedFinding, document: ScanReport) -> TrackedFinding:
-    """Close the old key. The revisions went to the new key, so this end causes no alert."""
-    return replace(
-        finding,
-        state=FindingState.REMOVED,
-        timeline=replace(finding.timeline, since=document.finished_at),
-        closure=Closure(end_note=f"it continues on {moved.logical_id} under another id"),
-        suppression=None,
-        revisions=Revisions(),
-    )

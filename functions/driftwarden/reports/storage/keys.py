@@ -78,6 +78,11 @@ def build_resource_index_key(stack: StackId) -> str:
     return f"{RESOURCE_INDEXES}{build_stack_path(stack)}.json"
 
 
+def build_move_index_key(stack: StackId) -> str:
+    """Return the key of the index that lists the resources of each stack in an account and region."""
+    return f"{OWNERSHIP}{stack.account}/moves/{encode_segment(stack.region)}.json"
+
+
 def parse_stack_key(key: str, prefix: str) -> StackId | None:
     """Parse `{prefix}{account}/{region}/{stack}.json`, or return None if the key has another form."""
     parts = key.removeprefix(prefix).removesuffix(".json").split("/")

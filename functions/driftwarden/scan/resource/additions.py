@@ -27,12 +27,14 @@ class Addition:
         difference: Its definition. The path is redacted, because acceptances are stored under it.
         child: The child for a removal request. None if it was not fully read or has an owner.
         listed: Its definition as the service listed it, without the details.
+        lacks_details: Whether the request for the details failed.
     """
 
     collection: ChildCollection
     difference: Difference
     child: Child | None = field(default=None, repr=False)
     listed: Any = field(default=ABSENT, repr=False)
+    lacks_details: bool = False
 
 
 @dataclass(frozen=True, eq=False, repr=False)

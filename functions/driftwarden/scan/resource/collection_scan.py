@@ -181,7 +181,13 @@ class CollectionScan:
         listed = difference.live
         if self._collection.describe:
             listed = get_definition(self._collection, child)
-        return Addition(collection=self._collection, difference=difference, child=described, listed=listed)
+        return Addition(
+            collection=self._collection,
+            difference=difference,
+            child=described,
+            listed=listed,
+            lacks_details=described is None and self._collection.name in self._found.failures,
+        )
 
     def _build_foreign(self, child: Child, owner: ForeignResource) -> Difference:
         ((path, _),) = self._found.assign_paths(self._collection, [child])

@@ -17,4 +17,5 @@ load the hashes of known secrets (`secret_hashes.py`), and then run `diff.py` fo
 5. Record what the next scan needs (`updates.py`, `acceptances.py`, `correct_values.py`).
 
 Steps 1 to 4 only find the evidence of a deploy. `origin.py` decides whether that explains a changed value.
+A resource that comes from another stack brings its snapshot and findings (`moves.py`, `inherited_keys.py`).
 """

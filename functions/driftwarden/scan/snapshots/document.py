@@ -17,6 +17,12 @@ from driftwarden.secrets.hashes import HASH_PATTERN
 MAX_SECRET_HASHES: Final = 500
 
 StoredPath: TypeAlias = Annotated[tuple[str | int, ...], Field(min_length=1)]
+EncryptedKey: TypeAlias = Annotated[
+    str, Field(pattern=r"^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$")
+]
+SecretHashList: TypeAlias = Annotated[
+    tuple[Annotated[str, Field(pattern=HASH_PATTERN)], ...], Field(max_length=MAX_SECRET_HASHES)
+]
 
 
 class DeployStamp(ExtensibleModel):
@@ -202,6 +208,7 @@ class ResourceSnapshot(ExtensibleModel):
         failure: Set while the last deploy is a failed one.
         adopted: The values that are no finding while they stay the same.
         unread_names: The new properties and child collections that no scan could read yet.
+        key_id: Names the inherited key of its hashes. Empty for the stack's own key.
     """
 
     captured_at: str = Field(pattern=r"^\d{4}-[\d:TZ-]+$")
@@ -218,6 +225,23 @@ class ResourceSnapshot(ExtensibleModel):
     failure: FailureSnapshot | None = None
     adopted: tuple[AdoptedValue, ...] = ()
     unread_names: tuple[str, ...] = ()
+    key_id: str = ""
+
+
+class DepartedResource(ExtensibleModel):
+    """The snapshot of a resource that has left the stack, kept for the stack that takes it over."""
+
+    logical_id: str
+    left_at: Timestamp
+    snapshot: ResourceSnapshot
+
+
+class InheritedKey(ExtensibleModel):
+    """The key and the `secrets` of the stack from which a resource came. `stack` is its qualified name."""
+
+    stack: str
+    encrypted_key: EncryptedKey
+    secrets: SecretHashList = ()
 
 
 class StackSnapshot(VersionedModel):
@@ -226,20 +250,27 @@ class StackSnapshot(VersionedModel):
     `encrypted_key` is the KMS-encrypted HMAC key in base64, or empty if no value is secret. `id` stays
     the same across updates, so a different one shows that the earlier values were lost. `secrets` has keyed
     hashes of the values that were seen at secret paths, the most recent first.
+
+    The other fields let a resource move to another stack (see `moves.py`).
+
+    Attributes:
+        resource_ids: A digest that identifies the resource in any stack, by logical id.
+        departed: By that digest.
+        inherited_keys: By `ResourceSnapshot.key_id`.
+        indexed_at: When these digests were written to the index, or "" if that is due.
     """
 
     schema_version: Literal[1] = 1
     id: str = ""
     stack: str
     region: str
-    encrypted_key: str = Field(
-        default="",
-        pattern=r"^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$",
-    )
-    secrets: tuple[Annotated[str, Field(pattern=HASH_PATTERN)], ...] = Field(
-        default=(), max_length=MAX_SECRET_HASHES
-    )
+    encrypted_key: EncryptedKey = ""
+    secrets: SecretHashList = ()
     resources: dict[str, ResourceSnapshot]
+    resource_ids: dict[str, str] = Field(default={})
+    departed: dict[str, DepartedResource] = Field(default={})
+    inherited_keys: dict[str, InheritedKey] = Field(default={})
+    indexed_at: Timestamp | Literal[""] = ""
 
     def to_json_bytes(self) -> bytes:
         """Serialize to compact UTF-8 JSON with a checksum."""

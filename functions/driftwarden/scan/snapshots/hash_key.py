@@ -7,9 +7,12 @@ from base64 import b64encode
 from functools import cached_property
 from typing import Final
 
+from botocore.exceptions import BotoCoreError, ClientError
+
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import PublishError
+from driftwarden.core.model import StackId
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.scan.snapshots.bucket_objects import SnapshotObjects
 from driftwarden.scan.snapshots.secret_hashes import build_encryption_context, decrypt_key
@@ -37,19 +40,23 @@ class HashKey:
     def plaintext(self) -> bytes | None:
         """The HMAC key, fetched on first use. A stack without secrets and findings needs no KMS call."""
         encrypted_key = self._objects.loaded_or_empty.encrypted_key
+        if encrypted_key:
+            return self.decrypt(self._objects.stack, encrypted_key)
         if self._kms_key is None:
-            if encrypted_key:
-                raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
             return None
         try:
-            if encrypted_key:
-                return decrypt_key(self._clients, self._objects.stack, encrypted_key, KeyId=self._kms_key)
             return self._generate_data_key(self._kms_key)
         except AWS_ERRORS as error:
-            raise PublishError(
-                f"KMS did not return the snapshot's data key ({format_aws_error(error)}). "
-                f"Check that the role may use {self._kms_key}."
-            ) from error
+            raise self._describe_failure(error) from error
+
+    def decrypt(self, owner: StackId, encrypted_key: str) -> bytes:
+        """Return a key that was generated for the stack `owner`. Raises PublishError."""
+        if self._kms_key is None:
+            raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
+        try:
+            return decrypt_key(self._clients, owner, encrypted_key, KeyId=self._kms_key)
+        except AWS_ERRORS as error:
+            raise self._describe_failure(error) from error
 
     @cached_property
     def plaintext_if_available(self) -> bytes | None:
@@ -68,3 +75,9 @@ class HashKey:
         )
         self._new_encrypted_key = b64encode(response["CiphertextBlob"]).decode()
         return bytes(response["Plaintext"])
+
+    def _describe_failure(self, error: BotoCoreError | ClientError) -> PublishError:
+        return PublishError(
+            f"KMS did not return the snapshot's data key ({format_aws_error(error)}). "
+            f"Check that the role may use {self._kms_key}."
+        )

@@ -6,7 +6,7 @@ If neither the snapshot nor its backup is usable, the values are captured again 
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import NamedTuple
@@ -18,6 +18,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId, StackState
+from driftwarden.findings.handover import Handover, receive_findings
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import restore_findings
 from driftwarden.findings.model import FindingEnd, TrackedFinding
@@ -35,6 +36,8 @@ from driftwarden.scan.snapshots.deployments import follow_resources
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
 from driftwarden.scan.snapshots.document import ResourceSnapshot, StackSnapshot
 from driftwarden.scan.snapshots.hash_key import HashKey
+from driftwarden.scan.snapshots.inherited_keys import InheritedKeys
+from driftwarden.scan.snapshots.moves import MoveTracker
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.secret_hashes import SecretHashes
 
@@ -57,20 +60,30 @@ class SnapshotStore:
         bucket: The reports bucket.
         key: The KMS key that encrypts the HMAC key. Without it, secret values are left out of the snapshot.
         unsaved: The open findings that the previous scan could not save in the history.
+        list_fleet_stacks: Returns the stacks of the fleet, if the stack is in one.
 
     Attributes:
         problem: Why `compare` could not use the snapshot, or "".
         ends: How findings of the history ended, by key. Set by `compare`.
+        handovers: The findings of the resources that came from other stacks. Set by `compare`.
         history: The history that `compare` read, or an empty one.
     """
 
     def __init__(
-        self, clients: Clients, bucket: ReportBucket, key: str | None, unsaved: Sequence[TrackedFinding] = ()
+        self,
+        clients: Clients,
+        bucket: ReportBucket,
+        key: str | None,
+        unsaved: Sequence[TrackedFinding] = (),
+        list_fleet_stacks: Callable[[], Collection[StackId]] = tuple,
     ) -> None:
         self.bucket = bucket
         self.problem = ""
         self.ends: Mapping[str, FindingEnd] = {}
         self.history = FindingHistory(stack="", region="")
+        self.handovers: Sequence[Handover] = ()
+        self._list_fleet_stacks = list_fleet_stacks
+        self._moves: MoveTracker | None = None
         self._clients = clients
         self._unsaved = unsaved
         self._objects = SnapshotObjects(bucket)
@@ -124,31 +137,42 @@ class SnapshotStore:
         events: EventHistory | None,
     ) -> _Comparison:
         state = scanner.state
-        loaded = self._objects.loaded_or_empty
+        now = format_timestamp(datetime.now(UTC))
+        own = self._objects.loaded_or_empty
+        own = own.model_copy(update={"id": own.id or uuid4().hex})
+        self._moves = MoveTracker(scanner, self.bucket, own, now)
+        loaded = self._moves.receive()
+        self.handovers = self._moves.handovers
+        inherited = InheritedKeys(loaded, self._objects.stack, self._key.decrypt)
+        inherited.load_secrets(hashes)
+
         stored = follow_resources(loaded.resources, state)
-        snapshot_id = loaded.id or uuid4().hex
-        checker = self._create_checker(scanner, self._list_earlier_findings(), snapshot_id)
+        findings = self._list_earlier_findings()
+        checker = self._create_checker(scanner, findings, loaded.id)
         differ = SnapshotDiffer(
             scanner=scanner,
             hasher=create_hasher(lambda: self._key.plaintext),
-            now=format_timestamp(datetime.now(UTC)),
+            now=now,
             findings=checker,
             history=history,
             events=events,
             saves_snapshots=True,
         )
-        diffs = differ.diff_all(results, stored)
+        diffs = inherited.diff_all(differ, results, stored)
         secrets = hashes.update(loaded.secrets, results, lambda: self._key.plaintext)
 
         next_snapshot = StackSnapshot(
-            id=snapshot_id,
+            id=loaded.id,
             stack=state.ref.name,
             region=state.ref.region,
             encrypted_key=self._key.encrypted,
             secrets=secrets,
             resources=_merge_resources(stored, diffs, state),
-        ).keep_unknown_fields(self._objects.loaded)
-        return _Comparison([diff.result for diff in diffs], checker.ends, next_snapshot)
+            inherited_keys=loaded.inherited_keys,
+        )
+        next_snapshot = self._moves.record_departures(next_snapshot).keep_unknown_fields(self._objects.loaded)
+        ends = self._moves.review_ends(checker.ends, findings, self._list_fleet_stacks)
+        return _Comparison([diff.result for diff in diffs], ends, next_snapshot)
 
     def _compare_without_snapshot(
         self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
@@ -159,7 +183,8 @@ class SnapshotStore:
         return _Comparison(checked, checker.ends, next_snapshot=None)
 
     def _list_earlier_findings(self) -> list[TrackedFinding]:
-        return restore_findings(self.history, self._unsaved).list_live_findings()
+        history = restore_findings(self.history, self._unsaved)
+        return receive_findings(history, self.handovers).list_live_findings()
 
     def _create_checker(
         self, scanner: ResourceScanner, findings: list[TrackedFinding], snapshot_id: str | None
@@ -216,8 +241,8 @@ class SnapshotStore:
         if is_partial and self._objects.loaded is None:
             return
         # A snapshot that was built without the history may expect the value of an open finding.
-        if self._to_save and self._has_read_history:
-            self._objects.save(self._to_save)
+        if self._to_save and self._moves and self._has_read_history:
+            self._objects.save(self._moves.commit(self._to_save))
 
     def _load_history(self, stack: StackId) -> FindingHistory | None:
         """Return None if S3 fails. The scanner reads the history again, and reports a failure."""

@@ -64,6 +64,7 @@ class OpenFindingChecker:
     ) -> None:
         self._scanner = scanner
         self._hasher = hasher
+        self._snapshot_id = snapshot_id
         expectations = ExpectationBuilder(scanner, snapshot_id or "")
         self._evidence = EvidenceBuilder(scanner, hasher, expectations)
         self._decider = FindingDecider(
@@ -79,6 +80,13 @@ class OpenFindingChecker:
         departed = located.pop(None, ())
         self.ends = {finding.key: self._end_departed(finding) for finding in departed}
         self._findings = located
+
+    def with_hasher(self, hasher: SecretHasher) -> OpenFindingChecker:
+        """Return a checker for the resources that use another key. It adds to the same `ends`."""
+        checker = OpenFindingChecker(self._scanner, (), hasher, self._snapshot_id)
+        checker._findings = self._findings
+        checker.ends = self.ends
+        return checker
 
     def list_open(self, logical_id: str) -> list[OpenFinding]:
         """List the findings of a resource whose live values must not become expected after a deploy."""
@@ -141,6 +149,7 @@ class OpenFindingChecker:
     def _check_findings(
         self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
     ) -> CheckedResource:
+        result = self._evidence.omit_unread_additions(result, findings)
         retained = self._decide_all(result, findings)
         reported = self._evidence.add_to_reported(result, findings)
         checked = replace(result, differences=(*reported, *retained))

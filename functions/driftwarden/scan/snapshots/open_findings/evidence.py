@@ -24,7 +24,7 @@ from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder
+from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, digest_redacted
 from driftwarden.scan.snapshots.open_findings.live_values import (
     check_live_value,
     get_stored_hash,
@@ -75,6 +75,28 @@ class EvidenceBuilder:
                 differences.append(replace(item, evidence=self._build(result, item, unclaimed)))
         return differences
 
+    def omit_unread_additions(
+        self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
+    ) -> ResourceScanResult:
+        """Return the result without the known additions whose details could not be read.
+
+        Such a read shows nothing new, unless the listing itself has changed. The failure is a gap, so the
+        finding stays open, or suppressed, with its earlier value.
+        """
+        known = {finding.path: finding.evidence.observation or Observation() for finding in findings}
+
+        def is_known(item: Difference) -> bool:
+            addition = result.get_addition(item.path)
+            if addition is None or not addition.lacks_details:
+                return False
+            seen = known.get(format_path(item.path))
+            if seen is None or seen.lacks_details:
+                return False
+            # Release 0.6.0 stored no digest of the listing.
+            return seen.listed in ("", digest_redacted(addition.listed, self.scanner))
+
+        return replace(result, differences=tuple(item for item in result.differences if not is_known(item)))
+
     def build_retained(self, case: UnreportedFinding, severity: Severity) -> Difference:
         """Return the difference for a finding that stays open although the comparison does not report it."""
         finding = case.finding
@@ -123,6 +145,7 @@ class EvidenceBuilder:
             value = read_live_value(result, item.path, item.kind)
 
         seen = self._observe(result, item, masked_path, value)
+        has_new_details = _completes(seen, unclaimed.get(format_path(masked_path)))
         previous = self._claim_previous(
             result, item, unclaimed, masked_path=masked_path, value=value, live_hash=seen.hash
         )
@@ -133,7 +156,7 @@ class EvidenceBuilder:
             has_new_hash=is_comparable(previous.hash, seen.hash) and previous.hash != seen.hash,
             from_snapshot=item.source is Source.SNAPSHOT,
             previous_key=previous.key,
-            is_unchanged=previous.is_unchanged,
+            is_unchanged=previous.is_unchanged or has_new_details,
         )
 
     def _claim_previous(
@@ -184,6 +207,10 @@ class EvidenceBuilder:
             expected_hash = hash_live_value(self.hasher, record, item.path, item.expected)
         live_hash = hash_live_value(self.hasher, record, item.path, value)
         seen = replace(seen, hash=live_hash, expected_hash=expected_hash)
+        addition = result.get_addition(item.path)
+        if addition and addition.collection.describe:
+            listed = digest_redacted(addition.listed, self.scanner)
+            seen = replace(seen, listed=listed, lacks_details=addition.lacks_details)
 
         # The next deploy could record such an edit as expected. These digests let a scan recognize it then.
         may_be_absorbed = item.kind in (Kind.MODIFIED, Kind.UNDECLARED) or item.seen_as_drift
@@ -235,6 +262,14 @@ class EvidenceBuilder:
         assert result.resolved_baseline  # noqa: S101 - a resource that was read has one
         record = self.scanner.state.records[result.record.logical_id]
         return ValueEncoder(record, result.resolved_baseline, self.hasher)
+
+
+def _completes(seen: Observation, finding: TrackedFinding | None) -> bool:
+    """Return whether an addition is listed as before, when its details could not be read."""
+    if finding is None or finding.evidence.observation is None:
+        return False
+    earlier = finding.evidence.observation
+    return earlier.lacks_details and earlier.listed == seen.listed
 
 
 def _recall_expected(seen: Observation, live_value: Any) -> Any:

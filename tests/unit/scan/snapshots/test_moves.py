@@ -1,0 +1,275 @@
+"""A finding follows its resource: to another stack, through a denied read, and out of a recreated stack."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import SourceKind, StackId
+from driftwarden.findings.history import FindingHistory
+from driftwarden.reports.storage.keys import build_history_key, build_move_index_key, build_snapshot_key
+from tests.support.memory.fixtures import memory_environment
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
+from tests.support.memory.memory_fleet import MemoryFleet
+from tests.support.memory.tool_estate import REGION, MemoryAccount, build_queue, build_security_group
+from tests.support.notifications.pager import URGENT_TOPIC
+
+__all__ = ["memory_environment"]
+
+OLD = "Middle"
+TOKEN, INTRUDER = "pear4lantern9", "intruder7harbour"
+SSH = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
+WORKER = ("AWS::Lambda::Function", "worker", {"Environment": {"Variables": {"TOKEN": {"Ref": "Token"}}}})
+MOVED = {"Worker": WORKER, "Web": build_security_group("sg-1")}
+PORT, SECRET = 'SecurityGroupIngress."tcp:22:0.0.0.0/0"', "Environment.Variables.TOKEN"
+
+
+def identify(stack: str) -> StackId:
+    return StackId(ACCOUNT, REGION, stack, SourceKind.CLOUDFORMATION)
+
+
+class Refactor:
+    """A fleet whose stack `OLD` has a function with a secret, and a security group."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setenv("SNAPSHOT_KEY_ARN", f"arn:aws:kms:{REGION}:{ACCOUNT}:key/1")
+        monkeypatch.setenv("URGENT_TOPIC_ARN", URGENT_TOPIC)
+        self.account = MemoryAccount(monkeypatch)
+        self.fleet = MemoryFleet(self.account, monkeypatch)
+        self.account.deploy(OLD, Jobs=build_queue(OLD), **MOVED)
+        self.declare(OLD, MOVED)
+        self.account.resources["worker"] = {"Description": "worker"}
+        self.set_token(TOKEN)
+
+    def declare(self, stack: str, resources: dict[str, Any], status: str = "") -> None:
+        """Record a template, without touching a resource."""
+        self.account.deploy(stack, Jobs=build_queue(stack))
+        deployed = self.account.api.deploy(
+            stack, {"Jobs": build_queue(stack), **resources}, parameters={"Token": "****"}
+        )
+        for name in resources if status else ():
+            deployed.rows[name]["ResourceStatus"] = status
+            deployed.events.insert(0, dict(deployed.rows[name]))
+
+    def move(self, target: str, source: str = OLD, status: str = "IMPORT_COMPLETE") -> None:
+        self.declare(source, {})
+        self.declare(target, {f"{target}{name}": item for name, item in MOVED.items()}, status)
+
+    def set_token(self, value: str) -> None:
+        self.account.resources["worker"]["Environment"] = {"Variables": {"TOKEN": value}}
+
+    def edit(self) -> None:
+        self.set_token(INTRUDER)
+        self.account.resources["sg-1"]["SecurityGroupIngress"].append(SSH)
+
+    def page(self) -> None:
+        assert self.fleet.run() == []
+        self.edit()
+        assert self.fleet.run()
+        assert self.account.pager.counts == (1, 1)
+
+    def load(self, stack: str) -> FindingHistory:
+        return FindingHistory.parse(self.account.objects[build_history_key(identify(stack))])
+
+    def list_open(self, stack: str) -> list[str]:
+        return sorted(finding.path for finding in self.load(stack).open_findings)
+
+
+@pytest.fixture
+def refactor(monkeypatch: pytest.MonkeyPatch) -> Refactor:
+    return Refactor(monkeypatch)
+
+
+@pytest.mark.parametrize("target", ["Earlier", "Subsequent"])
+def test_findings_and_their_incident_follow_in_either_order(refactor: Refactor, target: str) -> None:
+    refactor.page()
+    ages = {finding.timeline.first_seen for finding in refactor.load(OLD).open_findings}
+
+    refactor.move(target)
+
+    assert refactor.fleet.run() == refactor.fleet.run() == []
+    assert (refactor.list_open(OLD), refactor.list_open(target)) == ([], [SECRET, PORT])
+    assert {finding.timeline.first_seen for finding in refactor.load(target).open_findings} == ages
+    assert len(refactor.account.pager.requests) == 1
+
+    refactor.set_token(TOKEN)
+    refactor.account.resources["sg-1"]["SecurityGroupIngress"].remove(SSH)
+    (alert,) = refactor.fleet.run()
+    assert [item["state"] for item in alert["closed"]] == ["resolved", "resolved"]
+    assert refactor.account.pager.counts == (1, 0)
+    assert not any(
+        secret.encode() in body for body in refactor.account.objects.values() for secret in (TOKEN, INTRUDER)
+    )
+
+
+def test_old_stack_keeps_the_findings_until_the_new_one_has_stored_them(refactor: Refactor) -> None:
+    refactor.page()
+    refactor.declare("New", {})
+    assert refactor.fleet.run() == []
+    refactor.move("New")
+
+    refactor.fleet.scan(OLD)
+    refactor.account.fault = f"PutObject {build_history_key(identify('New'))}"
+    with pytest.raises(Exception, match="PutObject"):
+        refactor.fleet.scan("New")
+    assert refactor.list_open(OLD) == [SECRET, PORT]
+
+    refactor.account.fault = ""
+    refactor.fleet.scan("New")
+    refactor.fleet.wait(1)
+    refactor.fleet.run()
+    assert (refactor.list_open(OLD), refactor.list_open("New")) == ([], [SECRET, PORT])
+    assert refactor.account.pager.counts == (1, 1)
+
+
+def test_findings_follow_from_a_deleted_stack_and_move_again(refactor: Refactor) -> None:
+    refactor.page()
+    refactor.move("Subsequent")
+    del refactor.account.api.stacks[OLD]
+    refactor.fleet.run()
+    refactor.move("Third", source="Subsequent")
+
+    assert refactor.fleet.run() == []
+    assert refactor.list_open("Third") == [SECRET, PORT]
+    assert len(refactor.account.pager.requests) == 1
+
+
+def test_finding_returns_if_its_resource_is_imported_after_its_end(refactor: Refactor) -> None:
+    refactor.page()
+    refactor.declare(OLD, {})
+    assert "no longer scanned" in refactor.fleet.run()[0]["text"]
+    refactor.move("New")
+
+    assert refactor.fleet.run(48)
+    assert refactor.list_open("New") == [SECRET, PORT]
+    assert refactor.account.pager.counts == (2, 1)
+
+
+@pytest.mark.parametrize(
+    ("status", "paths"), [("IMPORT_COMPLETE", ["Description", SECRET]), ("CREATE_COMPLETE", [])]
+)
+def test_only_an_imported_resource_is_compared_with_its_earlier_values(
+    refactor: Refactor, status: str, paths: list[str]
+) -> None:
+    assert refactor.fleet.run() == []
+    refactor.move("New", status=status)
+    refactor.set_token(INTRUDER)
+    refactor.account.resources["worker"]["Description"] = f"was {TOKEN}"
+
+    alerts = refactor.fleet.run()
+
+    assert refactor.list_open("New") == paths
+    assert TOKEN not in json.dumps(alerts)
+
+
+def test_resource_that_both_stacks_declare_has_not_moved(refactor: Refactor) -> None:
+    refactor.page()
+    refactor.declare("Earlier", MOVED, "IMPORT_COMPLETE")
+    refactor.fleet.run()
+    assert (refactor.list_open(OLD), refactor.list_open("Earlier")) == ([SECRET, PORT], [PORT])
+
+
+def test_listed_stack_names_the_stack_that_it_cannot_reach(refactor: Refactor) -> None:
+    account = refactor.account
+    assert account.scan(OLD) == []
+    refactor.edit()
+    assert account.scan(OLD)
+    refactor.move("New")
+    account.denied.add(build_history_key(identify("New")))
+
+    (alert,) = account.scan(OLD)
+
+    assert (alert["severity"], refactor.list_open(OLD)) == ("critical", [])
+    assert "the resource left the stack for New" in json.dumps(alert["closed"])
+
+
+def test_wait_for_the_new_stack_ends_after_a_day(refactor: Refactor) -> None:
+    refactor.declare("New", {})
+    refactor.page()
+    refactor.move("New")
+    refactor.fleet.scan(OLD)
+    assert refactor.list_open(OLD) == [SECRET, PORT]
+    refactor.fleet.wait(25)
+    refactor.fleet.scan(OLD)
+    assert refactor.list_open(OLD) == []
+
+
+def test_index_is_written_only_when_it_is_due(refactor: Refactor) -> None:
+    objects, index = refactor.account.objects, build_move_index_key(identify(OLD))
+    refactor.account.fault = f"PutObject {index}"
+    refactor.account.scan(OLD)
+    assert (index in objects, build_snapshot_key(identify(OLD)) in objects) == (False, True)
+
+    refactor.account.fault = ""
+    objects[index] = b"corrupt"
+    refactor.account.scan(OLD)
+    written = objects[index]
+    assert OLD.encode() in written
+
+    refactor.fleet.wait(24)
+    refactor.account.scan(OLD)
+    assert objects[index] == written
+    refactor.fleet.wait(24 * 30)
+    refactor.account.scan(OLD)
+    assert objects[index] != written
+
+
+def test_incident_ends_when_the_stack_is_recreated_empty(refactor: Refactor) -> None:
+    refactor.page()
+    del refactor.account.api.stacks[OLD]
+    refactor.account.deploy(OLD).set_status("ROLLBACK_COMPLETE")
+    refactor.fleet.run()
+    assert (refactor.list_open(OLD), refactor.account.pager.counts) == ([], (1, 0))
+
+
+class TestDeniedDetails:
+    """A topic has an added subscription. Its endpoint is listed, and its attributes are details."""
+
+    @pytest.fixture(autouse=True)
+    def _subscribe(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.account = MemoryAccount(monkeypatch)
+        self.account.deploy("Shop", Topic=("AWS::SNS::Topic", f"arn:aws:sns:{REGION}:{ACCOUNT}:orders", {}))
+        self.is_denied = False
+        self.details = {"RawMessageDelivery": "true"}
+        self.listed = {
+            "SubscriptionArn": f"arn:aws:sns:{REGION}:{ACCOUNT}:orders:1",
+            "Owner": ACCOUNT,
+            "Protocol": "sqs",
+            "Endpoint": f"arn:aws:sqs:{REGION}:{ACCOUNT}:copy",
+        }
+        call = self.account.call
+
+        def respond(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+            if operation == "ListSubscriptionsByTopic" and request["TopicArn"].endswith("orders"):
+                return {"Subscriptions": [dict(self.listed)]}
+            if operation == "GetSubscriptionAttributes" and self.is_denied:
+                raise build_client_error("AuthorizationError", operation)
+            if operation == "GetSubscriptionAttributes":
+                return {"Attributes": dict(self.details)}
+            if operation == "GetTopicAttributes":
+                return {"Attributes": {"TopicArn": request["TopicArn"]}}
+            return call(operation, request)
+
+        monkeypatch.setattr(self.account, "call", respond)
+
+    def scan(self, *, is_denied: bool = False) -> list[str]:
+        self.is_denied = is_denied
+        entries = [entry for alert in self.account.scan("Shop") for entry in alert["findings"]]
+        return [entry["update"] for entry in entries if entry["type"] and entry.get("update")]
+
+    @pytest.mark.parametrize("starts_denied", [False, True])
+    def test_denial_is_no_change(self, starts_denied: bool) -> None:
+        assert self.scan(is_denied=starts_denied) == ["new"]
+        assert self.scan(is_denied=True) == self.scan() == self.scan(is_denied=True) == []
+
+    def test_edit_during_the_denial_is_reported_afterwards(self) -> None:
+        assert self.scan() == ["new"]
+        self.details["RawMessageDelivery"] = "false"
+        assert (self.scan(is_denied=True), self.scan()) == ([], ["changed"])
+
+    def test_changed_listing_is_reported_during_the_denial(self) -> None:
+        assert self.scan() == ["new"]
+        self.listed["Endpoint"] += "2"
+        assert self.scan(is_denied=True) != []
