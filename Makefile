@@ -68,7 +68,7 @@ help:
 	@echo 'make template  write the CloudFormation template and its two archives to dist/cloudformation/'
 	@echo 'make dist      build and check the wheel and source distribution in dist/, and the template in dist/cloudformation/'
 	@echo 'make bench     run the benchmarks'
-	@echo 'make mutants   disable random safety conditions, and list those that no unit test notices'
+	@echo 'make mutants   disable random safety conditions, and list those that no fast test notices'
 	@echo 'make synth     synthesize the CloudFormation templates into infra/cdk.out'
 	@echo 'make bootstrap prepare an AWS account and region for the CDK (once)'
 	@echo 'make deploy    deploy infra/watched-stacks.toml (or CONFIG=FILE) and delete scanner stacks that are no longer needed'
@@ -172,7 +172,7 @@ bench: setup
 	@$(PY) -m pytest tests/benchmarks -p no:xdist -o faulthandler_timeout=0 --benchmark-only $(ARGS)
 
 mutants: .venv/.stamp
-	@$(PY) -m scripts.mutation $(ARGS)
+	@$(PY) -m scripts.mutation --tests $(FAST_TESTS) $(ARGS)
 
 synth: .tools/.stamp
 	@$(CDK) synth --quiet $(ARGS)

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from scripts.mutation.areas import AREAS, Area
+from scripts.mutation.areas import AREAS, list_files
 from scripts.mutation.conditions import Condition, list_conditions
 from scripts.mutation.runner import find_survivors
 
@@ -17,35 +17,35 @@ from scripts.mutation.runner import find_survivors
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m scripts.mutation", description=__doc__)
     parser.add_argument("--areas", nargs="+", choices=AREAS, default=list(AREAS), help="default: all")
-    parser.add_argument("--size", type=int, default=10, help="conditions to draw from each area (10)")
+    parser.add_argument(
+        "--size", type=int, default=40, help="conditions to draw from these areas together (40)"
+    )
     parser.add_argument("--seed", type=int, help="repeat an earlier sample of the same code")
     parser.add_argument("--files", nargs="+", type=Path, help="disable every condition of these files")
-    parser.add_argument("--tests", nargs="+", help="default: the unit tests of the areas")
+    parser.add_argument(
+        "--tests", nargs="+", required=True, help="`make mutants` passes those of `make test`"
+    )
     return parser.parse_args()
 
 
-def draw_sample(areas: Sequence[Area], size: int, seed: int | None) -> list[Condition]:
-    """Return `size` random conditions of each area, and print the seed."""
+def draw_sample(areas: Sequence[str], size: int, seed: int | None) -> list[Condition]:
+    """Return `size` random conditions of the areas, and print the seed."""
     if seed is None:
         seed = random.SystemRandom().randrange(1_000_000)
     print(f"Seed: {seed}")
     generator = random.Random(seed)  # noqa: S311 - a sample must be repeatable
-    sample = []
-    for area in areas:
-        conditions = [condition for path in area.list_files() for condition in list_conditions(path)]
-        sample += generator.sample(conditions, min(size, len(conditions)))
-    return sample
+    conditions = [condition for path in list_files(areas) for condition in list_conditions(path)]
+    return generator.sample(conditions, min(size, len(conditions)))
 
 
 def main() -> int:
     arguments = parse_arguments()
-    areas = [AREAS[name] for name in arguments.areas]
     if arguments.files:
         conditions = [condition for path in arguments.files for condition in list_conditions(path.resolve())]
     else:
-        conditions = draw_sample(areas, arguments.size, arguments.seed)
+        conditions = draw_sample(arguments.areas, arguments.size, arguments.seed)
 
-    survivors = find_survivors(conditions, arguments.tests or [area.tests for area in areas])
+    survivors = find_survivors(conditions, arguments.tests)
     for survivor in sorted(survivors, key=lambda condition: (condition.path, condition.line)):
         location = f"{os.path.relpath(survivor.path)}:{survivor.line}"
         print(f"{location}: no test fails if this is always {survivor.disabled_value}: {survivor.source}")

@@ -2,27 +2,28 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-PACKAGE: Final = Path(__file__).resolve().parents[2] / "functions" / "driftwarden"
-
-
-@dataclass(frozen=True)
-class Area:
-    """Glob patterns of modules below `PACKAGE`, and the folder of their unit tests."""
-
-    patterns: tuple[str, ...]
-    tests: str
-
-    def list_files(self) -> list[Path]:
-        return sorted(path for pattern in self.patterns for path in PACKAGE.glob(pattern))
-
+FUNCTIONS: Final = Path(__file__).resolve().parents[2] / "functions"
 
 AREAS: Final = {
-    "gate": Area(("gate/**/*.py",), "tests/unit/gate"),
-    "safeguards": Area(("remediation/safeguards/*.py",), "tests/unit/remediation"),
-    "redaction": Area(("secrets/*.py",), "tests/unit/secrets"),
-    "sender": Area(("notifications/*.py",), "tests/unit/notifications"),
+    "gate": ("driftwarden/gate",),
+    "safeguards": ("driftwarden/remediation/safeguards",),
+    "redaction": ("driftwarden/secrets",),
+    "snapshots": ("driftwarden/scan/snapshots",),
+    "cloudtrail": ("driftwarden/scan/cloudtrail",),
+    "findings": ("driftwarden/findings",),
+    "notifications": ("driftwarden/notifications",),
+    "plan": ("driftwarden/remediation/plan",),
+    "runtime": ("runtime",),
+    "handlers": tuple(sorted(path.parent.name for path in FUNCTIONS.glob("*/handler.py"))),
 }
+"""The folders below `FUNCTIONS`, by the name of their area."""
+
+
+def list_files(areas: Iterable[str]) -> list[Path]:
+    """Return the modules of the named areas."""
+    folders = [FUNCTIONS / folder for name in areas for folder in AREAS[name]]
+    return sorted({path for folder in folders for path in folder.rglob("*.py")})

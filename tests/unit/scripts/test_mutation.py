@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from scripts.mutation.__main__ import draw_sample
-from scripts.mutation.areas import AREAS, PACKAGE
+from scripts.mutation.areas import AREAS, FUNCTIONS, list_files
 from scripts.mutation.conditions import list_conditions
 from tests.support.paths import ROOT
 
@@ -40,13 +40,13 @@ def test_finds_conditions(tmp_path: Path, statement: str, expected: dict[str, bo
 
 @pytest.mark.parametrize("name", AREAS)
 def test_area_names_existing_files(name: str) -> None:
-    assert [pattern for pattern in AREAS[name].patterns if not any(PACKAGE.glob(pattern))] == []
-    assert (ROOT / AREAS[name].tests).is_dir()
+    assert all((FUNCTIONS / folder).is_dir() for folder in AREAS[name])
+    assert list_files([name])
 
 
 def test_seed_decides_the_sample() -> None:
     def draw(seed: int) -> list[str]:
-        return [condition.source for condition in draw_sample([AREAS["safeguards"]], 5, seed)]
+        return [condition.source for condition in draw_sample(["safeguards", "runtime"], 5, seed)]
 
     assert draw(1) == draw(1) != draw(2)
 
