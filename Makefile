@@ -42,7 +42,10 @@ endif
 # What `make test` runs: the unit tests, and the main path of each handler. `make test-slow` runs the others.
 FAST_TESTS := tests/unit \
 	tests/integration/coordinate_fleet/test_coordinate_fleet.py \
+	tests/integration/findings/test_coverage.py \
+	tests/integration/findings/test_destroyed_stacks.py \
 	tests/integration/gate/test_alert_to_revert.py \
+	tests/integration/notifications/test_alert_text.py \
 	tests/integration/process_change_events \
 	tests/integration/scan_stack/test_scan_stack_pipeline.py \
 	tests/integration/stop_executions

@@ -104,7 +104,7 @@ def test_notice_has_no_secret(stack: EditedStack) -> None:
 
 
 @pytest.mark.parametrize("create", [WatchedStack, WatchedCloudFormationStack])
-def test_empty_stack_alerts_once_and_ends_no_finding(
+def test_empty_stack_alerts_once_and_ends_each_finding_with_a_warning(
     create: type[WatchedStack], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack = create(monkeypatch)
@@ -118,7 +118,8 @@ def test_empty_stack_alerts_once_and_ends_no_finding(
         stack.save_state()
     (alert,) = stack.scan()
     assert [notice["kind"] for notice in alert["notices"]] == ["coverageLost"]
-    assert (alert["closed"], [entry["type"] for entry in alert["unverified"]]) == ([], [TYPES["Role"]])
+    (closed,) = alert["closed"]
+    assert (closed["type"], closed["remainsLive"], alert["unverified"]) == (TYPES["Role"], True, [])
     assert not stack.scan()
     assert stack.response["exitStatus"] == 2
 

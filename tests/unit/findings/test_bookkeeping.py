@@ -1,0 +1,286 @@
+"""One row for each condition about a history's event log, read times and next scan."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from typing import Any
+
+from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.model import NotComparedCause, SourceKind
+from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.findings.destroyed import detect_destroyed
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.lifecycle import mark_reverted, restore_findings
+from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.outbox import queue_events
+from driftwarden.findings.rules import (
+    RuleRecord,
+    describe_rule,
+    digest_rule,
+    identify_rule,
+    rate_removal,
+    track_rules,
+)
+from driftwarden.findings.scan_times import record_scan
+from driftwarden.findings.schedule import track_schedule
+from driftwarden.reports.document import ScanFailure, ScanReport
+from tests.support.findings.scans import (
+    DEPLOYING,
+    FAILED,
+    ONLY_OTHER,
+    ONLY_QUEUE,
+    make_edited_queue,
+    make_evidence,
+    make_queue,
+    make_scan,
+    make_unread_queue,
+)
+from tests.support.notifications.builders import (
+    CRITICAL,
+    EARLIER,
+    HIGH,
+    LOW,
+    NOW,
+    ago,
+    change_finding,
+    make_finding,
+    make_history,
+)
+from tests.support.tables import table
+
+OPEN = make_finding(HIGH, first_seen=ago(hours=3))
+RESOLVED = replace(OPEN, state=FindingState.RESOLVED)
+ACCEPTANCE = Suppression(kind=SuppressionKind.ACCEPTANCE, by="ann", at=ago(hours=2))
+ACCEPTED = replace(OPEN, state=FindingState.ACCEPTED, suppression=ACCEPTANCE)
+CLEAN = make_scan(make_queue())
+
+
+def suppress(finding: TrackedFinding, **fields: Any) -> FindingHistory:
+    return make_history(suppressed=[finding], **fields)
+
+
+@table(
+    "before, after, events",
+    {
+        "opened": (make_history(), make_history(OPEN), [("opened", ago(hours=3))]),
+        "unchanged": (make_history(OPEN), make_history(OPEN), []),
+        "other value": (make_history(OPEN), make_history(replace(OPEN, digest="2")), [("changed", NOW)]),
+        "ended": (make_history(OPEN), make_history(RESOLVED), [("ended", EARLIER)]),
+        "ended before it was logged": (
+            make_history(),
+            make_history(RESOLVED),
+            [("opened", ago(hours=3)), ("ended", EARLIER)],
+        ),
+        "closed for another reason": (make_history(RESOLVED), make_history(ACCEPTED), []),
+        "reopened": (make_history(RESOLVED), make_history(OPEN), [("opened", NOW)]),
+        "accepted": (make_history(OPEN), suppress(ACCEPTED), [("accepted", ACCEPTANCE.at)]),
+        "accepted in the future": (
+            make_history(OPEN),
+            suppress(replace(ACCEPTED, suppression=replace(ACCEPTANCE, at=ago(hours=-1)))),
+            [("accepted", EARLIER)],
+        ),
+        "never open": (
+            make_history(),
+            suppress(change_finding(ACCEPTED, first_seen=EARLIER)),
+            [("accepted", EARLIER)],
+        ),
+        "other ignored value": (
+            suppress(replace(ACCEPTED, state=FindingState.IGNORED)),
+            suppress(replace(ACCEPTED, state=FindingState.IGNORED, digest="2")),
+            [("ignored", NOW)],
+        ),
+        "accepted value is gone": (suppress(ACCEPTED), make_history(), [("ended", NOW)]),
+        "destroyed": (make_history(OPEN), make_history(OPEN, destroyed_at=NOW), [("ended", NOW)]),
+        "destroyed with an acceptance": (
+            suppress(ACCEPTED),
+            suppress(ACCEPTED, destroyed_at=NOW),
+            [("ended", NOW)],
+        ),
+    },
+)
+def test_logged_events(before: FindingHistory, after: FindingHistory, events: Any) -> None:
+    logged = queue_events(before.model_copy(update={"updated_at": NOW})).logged
+    history = queue_events(after.model_copy(update={"logged": logged, "updated_at": NOW}), before.suppressed)
+    lines = [json.loads(line) for body in history.pending_events.values() for line in body.splitlines()]
+    assert [(line["event"], line["occurredAt"]) for line in lines] == events
+    assert history.event_batches == int(bool(events))
+
+
+SIDE_EFFECT = Suppression(kind=SuppressionKind.OTHER_STACK, recheck_at=ago(hours=-1))
+
+
+@table(
+    "scan, read_at, recheck_at",
+    {
+        "full": (CLEAN, NOW, ""),
+        "failed": (make_scan(**FAILED), EARLIER, NOW),
+        "during a deploy": (make_scan(make_queue(), **DEPLOYING), EARLIER, NOW),
+        "without the snapshot": (make_scan(make_queue(), snapshot_reset=True), EARLIER, NOW),
+        "unread": (make_scan(make_unread_queue()), EARLIER, ""),
+        "unresolved reference": (
+            make_scan(make_unread_queue(cause=NotComparedCause.UNRESOLVED_TOKEN)),
+            NOW,
+            "",
+        ),
+        "side effect": (make_scan(make_edited_queue(SIDE_EFFECT)), EARLIER, SIDE_EFFECT.recheck_at),
+        "partial": (make_scan(make_queue(), **ONLY_QUEUE), NOW, NOW),
+        "outside a partial scan": (make_scan(**ONLY_OTHER), EARLIER, NOW),
+    },
+)
+def test_read_time(scan: ScanReport, read_at: str, recheck_at: str) -> None:
+    history = record_scan(make_history(read_at={"": EARLIER}, recheck_at=NOW), scan)
+    assert (history.get_read_time("Queue"), history.recheck_at) == (read_at, recheck_at)
+
+
+@table(
+    "fields, has_summary",
+    {"full": ({}, True), "partial": (ONLY_QUEUE, False), "failed and partial": (ONLY_QUEUE | FAILED, True)},
+)
+def test_summary_of_the_last_scan(fields: Any, has_summary: bool) -> None:
+    assert (record_scan(make_history(), make_scan(**fields)).last_scan is not None) is has_summary
+
+
+def test_time_of_destruction_stays() -> None:
+    assert record_scan(make_history(destroyed_at=EARLIER), make_scan(destroyed=True)).destroyed_at == EARLIER
+
+
+def lose_state(message: str, **fields: Any) -> ScanReport:
+    return make_scan(
+        error=ScanFailure.model_validate({"class": "StateNotFound", "message": message}), **fields
+    )
+
+
+@table(
+    "scan, state_uri, is_destroyed",
+    {
+        "same place": (lose_state("s3://state is missing"), "s3://state", True),
+        "other place": (lose_state("s3://other is missing"), "s3://state", False),
+        "CloudFormation": (lose_state("missing", source=SourceKind.CLOUDFORMATION), "arn", True),
+        "never read": (lose_state("missing"), "", False),
+        "other error": (make_scan(source=SourceKind.CLOUDFORMATION, **FAILED), "arn", False),
+    },
+)
+def test_destroyed_stack(scan: ScanReport, state_uri: str, is_destroyed: bool) -> None:
+    assert detect_destroyed(scan, make_history(state_uri=state_uri)).destroyed is is_destroyed
+
+
+THROTTLED = make_scan(make_unread_queue(reason="GetQueueAttributes failed with Throttling"))
+SCANNED = {"scanned_at": EARLIER, "revision": "1"}
+
+
+@table(
+    "before, scan, stack_revision, revision",
+    {
+        "full": (SCANNED, CLEAN, "2", "2"),
+        "partial": (SCANNED, make_scan(make_queue(), **ONLY_QUEUE), "2", "1"),
+        "partial without a revision": (SCANNED, make_scan(make_queue(), **ONLY_QUEUE), "", ""),
+        "partial and unread": (SCANNED, make_scan(make_unread_queue(), **ONLY_QUEUE), "2", ""),
+        "during a deploy": (SCANNED, make_scan(make_queue(), **DEPLOYING), "2", ""),
+        "throttled": (SCANNED, THROTTLED, "2", "2"),
+        "throttled first scan": ({}, THROTTLED, "2", "2"),
+        "throttled retry": ({"scanned_at": EARLIER}, THROTTLED, "2", ""),
+        "denied retry": ({"scanned_at": EARLIER}, make_scan(make_unread_queue()), "2", "2"),
+    },
+)
+def test_empty_revision_forces_a_full_scan(
+    before: Any, scan: ScanReport, stack_revision: str, revision: str
+) -> None:
+    history = make_history(**before)
+    evidence = make_evidence(scan, stack_revision=stack_revision)
+    assert track_schedule(history, history, evidence).revision == revision
+
+
+@table(
+    "fields, services, findings, outcome",
+    {
+        "full": ({}, {"sqs": NOW}, [], (0, "", ["sqs"])),
+        "failed": (FAILED, {}, [], (0, "waits", [])),
+        "of a service": (ONLY_QUEUE, {"sqs": NOW}, [], (0, "", ["sns", "sqs"])),
+        "quiet event": (ONLY_QUEUE, {}, [], (2, "waits", ["sns"])),
+        "event with news": (ONLY_QUEUE, {}, [OPEN], (1, "waits", ["sns"])),
+        "event with a gap": (ONLY_QUEUE, {}, [replace(OPEN, type="")], (2, "waits", ["sns"])),
+    },
+)
+def test_quiet_scans(fields: Any, services: Any, findings: Any, outcome: Any) -> None:
+    before = make_history(quiet_scans=1, waiting_event="waits", services={"sns": EARLIER})
+    evidence = make_evidence(make_scan(**fields), services=services)
+    after = track_schedule(before, before.model_copy(update={"findings": findings}), evidence)
+    assert (after.quiet_scans, after.waiting_event, sorted(after.services or {})) == outcome
+
+
+@table(
+    "stored, unsaved, outcome",
+    {
+        "unknown": ([], OPEN, (True, 1)),
+        "known": ([OPEN], OPEN, (True, 1)),
+        "changed": ([OPEN], make_finding(HIGH, CRITICAL), (True, 2)),
+        "returned": ([RESOLVED], OPEN, (True, 1)),
+        "ended since": ([change_finding(RESOLVED, since=NOW)], OPEN, (False, 1)),
+    },
+)
+def test_unsaved_finding(stored: Any, unsaved: TrackedFinding, outcome: Any) -> None:
+    (finding,) = restore_findings(make_history(*stored), [unsaved]).findings
+    assert (finding.is_open, finding.revisions.number) == outcome
+
+
+@table(
+    "finding, is_reverted",
+    {"open": (OPEN, True), "closed": (RESOLVED, False), "other": (replace(OPEN, path="Tags"), False)},
+)
+def test_only_a_verified_open_finding_is_reverted(finding: TrackedFinding, is_reverted: bool) -> None:
+    (after,) = mark_reverted(make_history(finding), {("Queue", "Policy")}, NOW).findings
+    assert (after.state is FindingState.REVERTED) is is_reverted
+
+
+def parse_rule(kind: str = "ignore", **fields: str) -> Any:
+    lines = [f'{name} = "{value}"' for name, value in {"path": "Policy", "reason": "known", **fields}.items()]
+    (rule,) = parse_rules("\n".join([f"[[{kind}]]", *lines]))
+    return rule
+
+
+RULE = parse_rule(logical_id="Queue")
+FOREIGN_RULE = parse_rule(logical_id="Queue", stack="B")
+
+
+@table(
+    "rule, inherited, stack_rules, is_added",
+    {
+        "known": (RULE, False, {}, False),
+        "missed by the stack": (RULE, True, {}, True),
+        "known to the stack": (RULE, True, {digest_rule(RULE): ""}, False),
+        "stack was never scanned": (RULE, True, None, False),
+        "for another stack": (FOREIGN_RULE, True, {}, False),
+    },
+)
+def test_rule_from_before_the_record(rule: Any, inherited: bool, stack_rules: Any, is_added: bool) -> None:
+    key = identify_rule(rule)
+    record = RuleRecord(uri="", changed_at="", rules={key: ""}, inherited=[key] * inherited)
+    assert record.find_changes({key: rule}, make_history(rules=stack_rules)) == ([key] * is_added, {})
+
+
+def test_added_and_removed_rules() -> None:
+    record = RuleRecord(uri="", changed_at="", rules={"old": "removed"})
+    key = identify_rule(RULE)
+    changes = record.find_changes({key: RULE}, make_history(rules={"older": "removed earlier"}))
+    assert changes == ([key], {"old": "removed", "older": "removed earlier"})
+
+
+@table(
+    "scan, used",
+    {
+        "full": (CLEAN, []),
+        "partial": (make_scan(**ONLY_QUEUE), ["id"]),
+        "incomplete": (make_scan(make_unread_queue()), ["id"]),
+    },
+)
+def test_rule_stays_used_until_everything_is_compared(scan: ScanReport, used: list[str]) -> None:
+    history = track_rules(make_history(used_rules=["id"]), make_evidence(scan, rules=(RULE, FOREIGN_RULE)))
+    assert (history.used_rules, len(history.rules or {})) == (used, 1)
+
+
+def test_description_names_each_limit_of_a_rule() -> None:
+    rule = parse_rule(logical_id="Queue", by="release", max_severity="high", owner="ann")
+    assert describe_rule(rule).startswith("ignore changes up to high by role release at Policy of Queue")
+    assert "owner ann" in describe_rule(rule)
+    assert (rate_removal("rate R as high at Policy"), rate_removal(describe_rule(rule))) == (HIGH, LOW)

@@ -1,0 +1,427 @@
+"""Each condition that chooses an alert's kind, headline, lists, notes and commands."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.errors import PublishError
+from driftwarden.core.model import StackId
+from driftwarden.findings.facts import FactRecord
+from driftwarden.findings.model import SUPPRESSED_STATES, FindingState, TrackedFinding
+from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.sent import ReminderCounts
+from driftwarden.notifications.alert.build import build_alert_document
+from driftwarden.notifications.alert.model import AlertDocument
+from driftwarden.notifications.causes import ENDED_PROBLEM, Cause, Route, Update
+from driftwarden.notifications.context import SenderContext, StoredReport
+from driftwarden.notifications.grouping import Message
+from driftwarden.notifications.situation import DAY
+from driftwarden.reports.document import Notice, ScanFailure, ScanReport
+from tests.support.findings.scans import (
+    DEPLOYING,
+    FAILED,
+    ONLY_QUEUE,
+    make_queue,
+    make_scan,
+    make_unread_queue,
+)
+from tests.support.notifications.builders import (
+    CRITICAL,
+    DESTROYED,
+    DRIFT,
+    EARLIER,
+    HIGH,
+    LOW,
+    NOTICE,
+    NOW,
+    TAG,
+    A,
+    B,
+    make_finding,
+    make_history,
+    make_problem,
+    make_update,
+)
+
+CLEAN = make_scan(make_queue())
+OPEN = make_finding(HIGH, summary="it is open")
+UNKNOWN = replace(OPEN, state=FindingState.UNKNOWN)
+RESOLVED = replace(OPEN, state=FindingState.RESOLVED)
+ACCEPTED = replace(OPEN, state=FindingState.ACCEPTED)
+NEW = make_update()
+ENDED = make_update("ended", DRIFT._replace(kind="ended", is_over=True))
+ACCEPTANCE = make_update("ended", DRIFT._replace(kind="accepted", rule="accepted"))
+FLEET = Cause(HIGH, "fleet", "a region is denied")
+PROBLEM = make_update(cause=FLEET, stack=None, item=make_problem())
+STACK_NOTICE = make_update("notice", Cause(HIGH, "notice", "coverageLost"), item=NOTICE)
+
+
+def make_other(level: Any = HIGH, **fields: Any) -> TrackedFinding:
+    return make_finding(level, key="other", logical_id="Other", **fields)
+
+
+def build(
+    updates: list[Update],
+    findings: list[TrackedFinding] | None = None,
+    scan: ScanReport = CLEAN,
+    sender: FactRecord | None = None,
+    **message: Any,
+) -> AlertDocument:
+    """Describe a message. Each stack has the same findings, and None makes its history unreadable."""
+    suppressed = [finding for finding in findings or () if finding.state in SUPPRESSED_STATES]
+    history = make_history(*findings or (), suppressed=suppressed, updated_at=NOW, scan_id="scan")
+
+    def load_history(_: StackId) -> Mock:
+        if findings is None:
+            raise PublishError("Denied.")
+        return Mock(spec=["record"], record=history)
+
+    context = SenderContext(
+        clients=Mock(),
+        topics={Route.TOPIC: f"arn:aws:sns:us-east-1:{message.pop('account', A.account)}:alerts"},
+        owner_prefix="",
+        deployment=DEFAULT_DEPLOYMENT,
+        redactor=Mock(),
+        name="all",
+        load_history=load_history,
+        load_report=lambda _: StoredReport(scan, None),
+    )
+    fields: dict[str, Any] = {
+        "route": Route.TOPIC,
+        "owner": "",
+        "grouping": "",
+        "updates": updates,
+        **message,
+    }
+    return build_alert_document(Message(**fields), sender or history, context)
+
+
+def list_labels(alert: AlertDocument) -> list[str]:
+    return [step.partition(":")[0].rstrip(".") for step in alert.next_steps]
+
+
+@pytest.mark.parametrize(
+    ("update", "findings", "kind", "change", "headline", "list_names"),
+    [
+        (NEW, [OPEN], "drift", "new", "it is open (Queue)", ["findings"]),
+        (make_update("raised"), [OPEN], "drift", "changed", "more severe: it is open (Queue)", ["findings"]),
+        (
+            make_update("unchanged"),
+            [OPEN],
+            "drift",
+            "persisting",
+            "still open: it is open (Queue)",
+            ["findings"],
+        ),
+        (
+            make_update("unchanged"),
+            [UNKNOWN],
+            "incomplete",
+            "persisting",
+            "still open: it is open (Queue)",
+            ["unverified"],
+        ),
+        (NEW, [UNKNOWN], "drift", "new", "it is open (Queue)", ["unverified"]),
+        (
+            NEW,
+            [make_finding(HIGH, summary="it is open", was_suppressed=True)],
+            "drift",
+            "new",
+            "open again: it is open (Queue)",
+            ["findings"],
+        ),
+        (NEW, None, "drift", "new", "Queue Policy", ["findings"]),
+        (ENDED, [RESOLVED], "resolved", "resolved", "Queue resolved", ["closed"]),
+        (
+            ENDED,
+            [RESOLVED, make_other(CRITICAL)],
+            "resolved",
+            "resolved",
+            "Queue resolved; 1 critical open",
+            ["findings", "closed"],
+        ),
+        (
+            ACCEPTANCE,
+            [ACCEPTED],
+            "accepted",
+            "accepted",
+            "accepted: it is open (Queue)",
+            ["accepted", "closed"],
+        ),
+        (NEW, [OPEN, make_other()], "drift", "new", "it is open (Queue)", ["findings"]),
+        (
+            NEW,
+            [OPEN, make_other(CRITICAL, state=FindingState.UNKNOWN)],
+            "drift",
+            "new",
+            "it is open (Queue); 1 critical open",
+            ["findings", "unverified"],
+        ),
+        (STACK_NOTICE, [], "notice", "new", "1 to review", ["notices"]),
+        (
+            replace(STACK_NOTICE, cause=Cause(HIGH, "notice", "stackFailed")),
+            [],
+            "notice",
+            "new",
+            "a stack operation failed",
+            ["notices"],
+        ),
+        (STACK_NOTICE, None, "notice", "new", "coverageLost notice", ["notices"]),
+        (PROBLEM, [], "fleet", "new", "a region is denied", ["problems"]),
+        (
+            replace(
+                PROBLEM,
+                change="ended",
+                cause=FLEET._replace(kind="ended", rule=ENDED_PROBLEM, is_over=True),
+                item=make_problem(ended_at=NOW),
+            ),
+            [],
+            "resolved",
+            "resolved",
+            "has ended: a region is denied",
+            ["problems"],
+        ),
+    ],
+)
+def test_alert_with_one_update(
+    update: Update, findings: Any, kind: str, change: str, headline: str, list_names: list[str]
+) -> None:
+    alert = build([update], findings)
+    assert (alert.kind, alert.change, alert.headline) == (kind, change, headline)
+    names = ("findings", "unverified", "accepted", "transient", "closed", "problems", "notices")
+    assert [name for name in names if getattr(alert, name)] == list_names
+    assert not alert.omitted
+
+
+@pytest.mark.parametrize(
+    ("update", "findings", "scan", "status"),
+    [
+        (ENDED, [RESOLVED, make_other()], CLEAN, 0),
+        (ENDED, [RESOLVED, make_other(state=FindingState.UNKNOWN)], CLEAN, 2),
+        (ENDED, [RESOLVED, make_other()], make_scan(make_queue(), **ONLY_QUEUE), 1),
+        (ENDED, [RESOLVED, make_other(is_drift=False)], make_scan(make_queue(), **ONLY_QUEUE), 0),
+        (ENDED, [RESOLVED, make_other(type="")], make_scan(make_queue(), **ONLY_QUEUE), 2),
+        (PROBLEM, [], CLEAN, 2),
+        (replace(PROBLEM, item=make_problem(is_lost_watch=True)), [], CLEAN, 1),
+        (replace(PROBLEM, item=make_problem(kind="undelivered")), [], CLEAN, 0),
+    ],
+)
+def test_exit_status_counts_what_the_scan_did_not_check(
+    update: Update, findings: list[TrackedFinding], scan: ScanReport, status: int
+) -> None:
+    alert = build([update], findings, scan)
+    assert alert.exit_status == status
+    assert (alert.kind == "resolved") is (update is ENDED and not status)
+
+
+def fail(error_class: str, message: str) -> dict[str, Any]:
+    return {"error": ScanFailure.model_validate({"class": error_class, "message": message})}
+
+
+@pytest.mark.parametrize(
+    ("fields", "level", "kind", "headline"),
+    [
+        (fail("Error", "Broken."), HIGH, "failed", "the scan failed"),
+        (
+            fail("Error", "GetObject was denied: no policy"),
+            HIGH,
+            "failed",
+            "the scan failed (access was denied)",
+        ),
+        (
+            fail("TimeoutError", "GetObject was denied: no policy"),
+            HIGH,
+            "failed",
+            "the scan failed (it timed out)",
+        ),
+        ({"destroyed": True}, HIGH, "destroyed", "no longer exists"),
+        ({"destroyed": True, **FAILED}, CRITICAL, "destroyed", "no longer exists, with a critical finding"),
+    ],
+)
+def test_stack_that_was_not_scanned(fields: dict[str, Any], level: Any, kind: str, headline: str) -> None:
+    alert = build([make_update(cause=DRIFT._replace(level=level))], [OPEN], make_scan(**fields))
+    assert (alert.kind, alert.headline, alert.leading_finding) == (kind, headline, "")
+    assert ("Scan again" in list_labels(alert)) is (kind == "failed")
+
+
+@pytest.mark.parametrize(
+    ("updates", "grouping", "headline"),
+    [
+        ([NEW, replace(NEW, stack=B)], "cause", "it is open in 2 stacks of 1 account"),
+        (
+            [NEW, replace(PROBLEM, cause=FLEET._replace(level=LOW))],
+            "",
+            "2 updates in 1 stack, such as: it is open",
+        ),
+        ([NEW, make_update(cause=TAG, stack=B)], "inventory", "2 findings in 2 stacks, such as: it is open"),
+        (
+            [PROBLEM, replace(PROBLEM, cause=FLEET._replace(level=LOW))],
+            "",
+            "2 updates, such as: a region is denied",
+        ),
+        ([ACCEPTANCE], "cause", "Queue Policy accepted in 1 stack of 1 account"),
+        ([make_update("transient")], "cause", "has ended: it is open in 1 stack of 1 account"),
+        ([replace(STACK_NOTICE, stack=None)], "", "Less is compared"),
+        ([STACK_NOTICE], "cause", "coverageLost notice in 1 stack of 1 account"),
+        (
+            [make_update(cause=DESTROYED, stack=stack) for stack in (A, B)],
+            "deleted",
+            "2 stacks were deleted: A, B",
+        ),
+        ([], "reminder", "nothing is open"),
+    ],
+)
+def test_headline_of_a_group(updates: list[Update], grouping: str, headline: str) -> None:
+    assert build(updates, [OPEN], grouping=grouping).headline == headline
+
+
+@pytest.mark.parametrize(("change", "counts"), [("new", ", 1 more"), ("changed", ", 1 changed again")])
+def test_other_updates_are_counted(change: Any, counts: str) -> None:
+    other = make_update(change, TAG, id="other")
+    alert = build([other, NEW], [OPEN, make_other(LOW)])
+    assert alert.headline == f"it is open (Queue){counts}"
+    assert alert.next_steps[0].startswith(f"These commands are for {alert.leading_finding}")
+    assert "apply only to" not in alert.next_steps[0]
+
+
+@pytest.mark.parametrize(
+    ("updates", "message", "first_line", "line_count"),
+    [
+        ([NEW], {}, "", 0),
+        ([NEW], {"grouping": "cause"}, "", 0),
+        ([NEW], {"interval": DAY}, "", 0),
+        ([NEW], {"grouping": "inventory"}, "Driftwarden now watches", 3),
+        ([PROBLEM], {"grouping": "inventory"}, "Driftwarden now watches", 1),
+        ([NEW], {"grouping": "overflow"}, f"Account {A.account} has more than", 1),
+        ([PROBLEM], {"grouping": "overflow"}, "", 0),
+        ([NEW], {"grouping": "reminder", "interval": DAY}, "Daily reminder. Still open: 1 high.", 1),
+        ([], {"grouping": "reminder", "interval": DAY}, "Daily reminder. Nothing is open.", 1),
+    ],
+)
+def test_introduction(
+    updates: list[Update], message: dict[str, Any], first_line: str, line_count: int
+) -> None:
+    lines = build(updates, [OPEN], **message).introduction
+    assert len(lines) == line_count
+    assert "".join(lines).startswith(first_line)
+
+
+@pytest.mark.parametrize(
+    ("update", "findings", "scan", "notes"),
+    [
+        (NEW, [OPEN], CLEAN, []),
+        (NEW, [OPEN, make_other(LOW)], CLEAN, ["Also open: 1 low."]),
+        (NEW, [OPEN, make_other(LOW, state=FindingState.ACCEPTED)], CLEAN, ["Suppressed: 1 low."]),
+        (NEW, [OPEN], make_scan(make_unread_queue()), ["Not compared: 1."]),
+        (NEW, [OPEN], make_scan(make_queue(), **DEPLOYING), ["A deploy was running."]),
+        (NEW, [OPEN], make_scan(make_queue(), **ONLY_QUEUE, warnings=["Slow."]), []),
+        (ENDED, [RESOLVED], CLEAN, []),
+        (
+            ENDED,
+            [RESOLVED],
+            make_scan(make_queue(), **ONLY_QUEUE),
+            ["The rest of the stack was not scanned."],
+        ),
+        (STACK_NOTICE, [], make_scan(make_queue(), warnings=["Slow."]), ["Note: Slow."]),
+        (
+            NEW,
+            [OPEN],
+            make_scan(destroyed=True),
+            ["The stack was destroyed. Retained resources may still have drift."],
+        ),
+    ],
+)
+def test_notes(update: Update, findings: list[TrackedFinding], scan: ScanReport, notes: list[str]) -> None:
+    assert build([update], findings, scan).notes == notes
+
+
+@pytest.mark.parametrize(
+    ("counts", "text"),
+    [
+        ({"deleted": 2}, "2 short-lived stacks deleted"),
+        ({"ended": 2}, "2 metadata findings ended"),
+        ({"automation": {"Role changed it": 2}}, "2 changes by tools"),
+    ],
+)
+def test_reminder_counts(counts: dict[str, Any], text: str) -> None:
+    alert = build([], [], grouping="reminder", counts=ReminderCounts(since=EARLIER, **counts))
+    assert alert.notes[0] == f"Since {EARLIER[:10]}: {text}."
+
+
+REVIEW = "Details of the finding in the subject"
+OVERVIEW = ["All open findings", f"Run these in account {A.account}"]
+
+
+@pytest.mark.parametrize(
+    ("update", "findings", "grouping", "labels"),
+    [
+        (NEW, [UNKNOWN], "", [REVIEW]),
+        (NEW, [OPEN], "inventory", [REVIEW, *OVERVIEW]),
+        (NEW, None, "", OVERVIEW),
+        (make_update("transient"), [OPEN], "cause", OVERVIEW),
+        (PROBLEM, [], "", ["Check the deployment", *OVERVIEW]),
+        (ENDED, [RESOLVED], "", ["No action is needed"]),
+        (STACK_NOTICE, [], "", ["Status"]),
+        (ACCEPTANCE, [ACCEPTED], "", ["Status", "Withdraw"]),
+    ],
+)
+def test_commands(update: Update, findings: Any, grouping: str, labels: list[str]) -> None:
+    assert list_labels(build([update], findings, grouping=grouping)) == labels
+
+
+@pytest.mark.parametrize(
+    ("state", "verb"), [(FindingState.ACCEPTED, "accept"), (FindingState.IGNORED, "ignore")]
+)
+def test_suppression_is_withdrawn_by_its_own_command(state: FindingState, verb: str) -> None:
+    status, withdraw = build([ACCEPTANCE], [replace(OPEN, state=state)]).next_steps
+    assert status.endswith("--all")
+    assert withdraw.startswith(f"Withdraw: driftwarden {verb} ")
+
+
+@pytest.mark.parametrize(
+    ("level", "path", "grouping", "is_offered"),
+    [
+        (LOW, "Tags.Team", "cause", True),
+        (HIGH, "Tags.Team", "cause", False),
+        (LOW, "Policy", "cause", False),
+        (LOW, "Tags.Team", "", False),
+    ],
+)
+def test_only_a_harmless_tag_of_a_group_is_offered_to_be_ignored_everywhere(
+    level: Any, path: str, grouping: str, is_offered: bool
+) -> None:
+    alert = build([NEW], [make_finding(level, path=path)], grouping=grouping)
+    assert ("Ignore this tag everywhere" in list_labels(alert)) is is_offered
+
+
+@pytest.mark.parametrize(("account", "needs_role"), [(A.account, False), ("444455556666", True)])
+def test_commands_for_another_account_need_a_role(account: str, needs_role: bool) -> None:
+    alert = build([NEW, replace(NEW, stack=B)], [OPEN], grouping="cause", account=account)
+    assert alert.next_steps[0].endswith("They apply only to stack A.")
+    assert ("--role-arn" in alert.next_steps[-1]) is needs_role
+
+
+@pytest.mark.parametrize(
+    ("uri", "kind", "headline", "options"),
+    [
+        ("s3://reports/rules.toml", "rulesChanged", "rules changed", ""),
+        (
+            "s3://state/cdkd/_driftwarden/rules.toml",
+            "corruptObject",
+            "its record was replaced",
+            " --source cdkd --state-bucket state --state-prefix cdkd",
+        ),
+    ],
+)
+def test_alert_about_a_rule_file(uri: str, kind: Any, headline: str, options: str) -> None:
+    update = make_update(
+        "notice", Cause(HIGH, "notice", kind), stack=None, item=Notice(kind=kind, message="Text.")
+    )
+    alert = build([update], [], sender=RuleRecord(uri=uri, changed_at="", rules={}))
+    assert (alert.headline, alert.grouping) == (headline, "")
+    assert alert.next_steps[-1].endswith(f"rules show{options}")

@@ -1,0 +1,272 @@
+"""Each condition that chooses a plan's warnings, the details of its items and the edits of its removals."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+from unittest.mock import MagicMock, Mock
+
+import pytest
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding
+from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.policy_copies import DOCUMENT
+from driftwarden.core.redacted import PrintedPath
+from driftwarden.remediation.model.items import PlannedChange, PlannedRemoval, RemovalMethod
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanRisk, RemovableResource
+from driftwarden.remediation.plan.child_removal import plan_child_removal
+from driftwarden.remediation.plan.details import list_details
+from driftwarden.remediation.plan.policy_copies import find_copy_refusal, select_copies
+from driftwarden.remediation.plan.removal import find_removal_blocker, find_standing_refusal
+from driftwarden.remediation.plan.removal_edits import RemovalEdit
+from driftwarden.remediation.plan.risks import list_plan_warnings
+from driftwarden.resources.spec.children import Removal
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.secrets import ResolvedBaseline
+
+FOLLOW_UP = "another step is needed after the revert"
+PUBLIC = {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "*"}
+LOGGING = {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "s3:GetBucketTagging"}
+
+
+def make_risk(path: str = "A", *, removal: bool = False) -> PlanRisk:
+    return PlanRisk(
+        logical_id="Queue",
+        path=PrintedPath(path),
+        removal=removal,
+        severity=SeverityLevel.HIGH,
+        reason="risk",
+    )
+
+
+def make_step(name: str = "Queue", warnings: Sequence[str] = (), **change: Any) -> PlannedResource:
+    changes = (PlannedChange(path=PrintedPath("A"), **change),)
+    return PlannedResource.model_construct(logical_id=name, changes=changes, warnings=warnings)
+
+
+def make_removal(*warnings: str, **fields: Any) -> RemovableResource:
+    item = PlannedRemoval(path=PrintedPath("A"), how="how", cannot="", warnings=warnings, **fields)
+    return RemovableResource.model_construct(logical_id="Queue", items=(item,))
+
+
+@pytest.mark.parametrize(
+    ("content", "with_removals", "without_removals"),
+    [
+        ({"risks": [make_risk()]}, ["[HIGH] if A is reverted: risk"], ["[HIGH] if A is reverted: risk"]),
+        (
+            {"risks": [make_risk(removal=True)], "removals": [make_removal("x: risk")]},
+            ["[HIGH] if A is removed: risk"],
+            [],
+        ),
+        (
+            {"risks": [make_risk(removal=True)], "removals": [make_removal("slow", to=1)]},
+            ["[HIGH] if A is reverted: risk", "if A is reverted: slow"],
+            [],
+        ),
+        (
+            {"risks": [make_risk(removal=True)], "resources": [make_step(warnings=["A: risk", "slow"])]},
+            ["[HIGH] if A is reverted: risk", "slow"],
+            ["A: risk", "slow"],
+        ),
+        (
+            {"resources": [make_step(warnings=["slow"])], "removals": [make_removal("slow", "lost")]},
+            ["slow", "if A is removed: lost"],
+            ["slow"],
+        ),
+        (
+            {
+                "resources": [make_step("Api", follow_ups=("deploy",))],
+                "removals": [make_removal(follow_ups=("deploy",))],
+            },
+            [f"{FOLLOW_UP}, as for 1 more resource(s); deploy"],
+            [f"{FOLLOW_UP}; deploy"],
+        ),
+    ],
+)
+def test_each_warning_is_listed_once(
+    content: dict[str, Any], with_removals: list[str], without_removals: list[str]
+) -> None:
+    plan = PlanContent.model_construct(**{"resources": ()} | content)
+    assert [text for _, text in list_plan_warnings(plan)] == with_removals
+    assert [text for _, text in list_plan_warnings(plan, removals=False)] == without_removals
+
+
+@pytest.mark.parametrize(
+    ("paths", "subject"),
+    [
+        ([""], "the deletion"),
+        ("ABCDE", "A or B or C or D or E"),
+        ("ABCDEF", "A or B or C or D or E or one of 1 more"),
+    ],
+)
+def test_paths_with_the_same_risk_share_a_warning(paths: Sequence[str], subject: str) -> None:
+    plan = PlanContent.model_construct(resources=(), risks=[make_risk(path) for path in paths])
+    assert list_plan_warnings(plan) == [("Queue", f"[HIGH] if {subject} is reverted: risk")]
+
+
+def describe(expected: Any, live: Any, level: SeverityLevel = SeverityLevel.CRITICAL) -> tuple[str, ...]:
+    fields: dict[str, Any] = {"path": ("PolicyDocument",), "expected": expected, "live": live}
+    severity = Severity(level=level, rule="R", reason="")
+    finding = Finding(logical_id="Policy", resource_type="AWS::S3::BucketPolicy", severity=severity, **fields)
+    return list_details(finding, ["111122223333"])
+
+
+def test_details_have_only_the_statement_that_explains_the_rating() -> None:
+    (text,) = describe({"Statement": []}, {"Statement": [LOGGING, PUBLIC]})
+    assert text.startswith("added statement")
+    assert "s3:*" in text
+
+
+def test_details_have_all_changed_statements_if_none_explains_the_rating() -> None:
+    other = LOGGING | {"Action": "s3:GetBucketLocation"}
+    texts = describe({"Statement": [PUBLIC, LOGGING]}, {"Statement": [PUBLIC, other]})
+    assert sorted(text.split()[0] for text in texts) == ["added", "removed"]
+
+
+@pytest.mark.parametrize(
+    ("expected", "live", "text"),
+    [({"A": 1}, {"A": 2}, "A is 2"), ({"A": 1, "B": 1}, {"B": 1}, "A is not set"), (1, 2, "value is 2")],
+)
+def test_details_of_a_value_without_statements(expected: Any, live: Any, text: str) -> None:
+    assert describe(expected, live) == (text,)
+
+
+@pytest.mark.parametrize(
+    ("live", "edit", "expected"),
+    [
+        ([1, 2], {"removed": [2], "replacement": [9]}, [1]),
+        ([2], {"removed": [2]}, []),
+        ([2], {"removed": [2], "replacement": [9]}, [9]),
+        ([1, 2], {"removed": [2], "defaults": [3]}, [1, 3]),
+        ([1, 2], {"removed": 2}, ABSENT),
+        (2, {"removed": [2]}, ABSENT),
+        (2, {"removed": 2, "replacement": 9}, 9),
+        (2, {"removed": {"a": 1}}, ABSENT),
+        ({"a": 1}, {"removed": 1}, ABSENT),
+        ({"a": 1}, {"removed": {"a": 1}}, ABSENT),
+        ({"a": 1, "b": [], "c": [1]}, {"removed": {"a": 1, "c": [1]}}, {"b": []}),
+        ({"a": [1, 2]}, {"removed": {"a": [2]}}, {"a": [1]}),
+    ],
+)
+def test_removal_keeps_the_rest_of_a_value(live: Any, edit: dict[str, Any], expected: Any) -> None:
+    assert RemovalEdit(("P",), **edit).apply({"P": live}).get("P", ABSENT) == expected
+
+
+def test_removal_does_not_create_the_parent_of_its_value() -> None:
+    assert RemovalEdit(("P", "Q"), removed=1, replacement=9).apply({}) == {}
+
+
+@pytest.mark.parametrize(
+    ("fields", "text"),
+    [
+        ({}, ""),
+        ({"severity": Mock(is_leaked_key=False)}, ""),
+        ({"severity": Mock(is_leaked_key=True)}, "key"),
+        ({"owner_stack": "Blog"}, "stack Blog declares it"),
+    ],
+)
+def test_refusal_that_no_selection_lifts(fields: dict[str, Any], text: str) -> None:
+    refusal = find_standing_refusal(Difference(path=("P",), **fields))
+    assert text in refusal
+    assert bool(refusal) is bool(text)
+
+
+def test_nothing_is_removed_while_acceptances_are_unknown() -> None:
+    result = Mock(removal_blocker="")
+    assert not find_removal_blocker(result, Mock(acceptances_error=""))
+    assert "could not be loaded" in find_removal_blocker(result, Mock(acceptances_error="denied"))
+
+
+REMOVAL = Removal(Mock(), (), "warning")
+
+
+@pytest.mark.parametrize(
+    ("removal", "child", "blocker", "how", "cannot"),
+    [
+        (REMOVAL, {}, None, "Delete", ""),
+        (replace(REMOVAL, refuse=lambda _: ""), {}, None, "Delete", ""),
+        (
+            replace(REMOVAL, has_dependents=Mock()),
+            {},
+            None,
+            "Delete, if nothing is attached to it by then",
+            "",
+        ),
+        ("it holds data", {}, None, "", "it is only reported, because it holds data"),
+        (REMOVAL, None, None, "", "its definition could not be read"),
+        (replace(REMOVAL, refuse=lambda _: "it is in use"), {}, None, "", "it is in use"),
+        (REMOVAL, {}, Mock(reason="denied"), "", "denied"),
+    ],
+)
+def test_removal_of_a_child(
+    removal: Any, child: Any, blocker: Any, how: str, cannot: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("driftwarden.remediation.plan.child_removal.UpdateContext", MagicMock())
+    runner = Mock(run_writer=lambda *_: Mock(blocker=blocker, operations=["Delete"], warnings=[]))
+    method = plan_child_removal(Mock(collection=Mock(removal=removal), child=child), Mock(), runner)
+    assert method._replace(warnings=()) == RemovalMethod(how, cannot)
+
+
+def make_policy(copies: dict[str, Any], edited: Sequence[str], declared: Any = ABSENT) -> ResourceScanResult:
+    """Return the result of a policy whose roles have the given documents."""
+    result = ResourceScanResult(
+        record=Mock(),
+        resource=Mock(),
+        read_context=Mock(),
+        live={DOCUMENT: {"Id": "merged"}},
+        differences=tuple(edit_copy(target) for target in edited),
+    )
+    if declared is not ABSENT:
+        result = replace(result, resolved_baseline=ResolvedBaseline(values={DOCUMENT: declared}))
+    by_target = {target: replace(result, live=live and {DOCUMENT: live}) for target, live in copies.items()}
+    return replace(result, copies=by_target)
+
+
+def edit_copy(target: str, expected: Any = "deployed") -> Difference:
+    return Difference(path=(DOCUMENT, "Id"), expected=expected, target=target)
+
+
+@pytest.mark.parametrize(
+    ("edited", "selected", "document", "skipped"),
+    [
+        (["web", "job"], "job", "job", {"gone", "web"}),
+        (["web"], "", "job", {"gone", "web", "job"}),
+        (["web", "job"], "", "declared", {"gone", "web", "job"}),
+    ],
+)
+def test_document_comes_from_the_selected_copy_or_an_intact_one(
+    edited: list[str], selected: str, document: str, skipped: set[str]
+) -> None:
+    copies = {"gone": None, "web": {"Id": "web"}, "job": {"Id": "job"}}
+    result = select_copies(make_policy(copies, edited, {"Id": "declared"}), [edit_copy(selected)])
+    assert result.live == {DOCUMENT: {"Id": document}}
+    assert result.read_context is not None
+    assert result.read_context.skipped_targets == skipped
+
+
+def test_resource_without_copies_is_planned_as_it_is() -> None:
+    result = make_policy({}, [])
+    assert select_copies(result, [edit_copy("")]) is result
+    assert not find_copy_refusal(result, edit_copy(""), [edit_copy("")])
+
+
+@pytest.mark.parametrize(
+    ("job", "selected", "target", "text"),
+    [
+        ({"Id": "job"}, ["web", "job"], "job", ""),
+        ({"Id": "job"}, ["web"], "job", "needs a different one"),
+        ({"Id": "job", "Sid": "kept"}, ["web", "job"], "job", "needs a different one"),
+        ({"Id": "job", "Sid": "kept"}, ["web", "job"], "web", ""),
+        ({"Id": "job"}, ["", "web"], "", ""),
+        ({"Id": "job"}, [""], "", "no copy is intact"),
+    ],
+)
+def test_copies_are_reverted_together_only_if_they_need_the_same_document(
+    job: dict[str, str], selected: list[str], target: str, text: str
+) -> None:
+    result = make_policy({"web": {"Id": "web"}, "job": job}, edited=["web", "job"])
+    refusal = find_copy_refusal(result, edit_copy(target), [edit_copy(name) for name in selected])
+    assert text in refusal
+    assert bool(refusal) is bool(text)

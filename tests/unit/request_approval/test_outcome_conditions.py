@@ -1,0 +1,122 @@
+"""One row for each condition that decides how a run's end is recorded."""
+
+from __future__ import annotations
+
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from driftwarden.gate.documents import RunStatus
+from driftwarden.remediation.model.status import RevertStatus
+from request_approval import events, finding_history, outcomes
+from request_approval.events import EXECUTED, PartialRunInput, build_outcome, format_execution_error
+from tests.support.tables import table
+
+SKIPPED = Mock(status=RevertStatus.CHANGED, is_partial=False, logical_id="Queue")
+PARTLY_WRITTEN = Mock(status=RevertStatus.CHANGED, is_partial=True, logical_id="Queue")
+REVERTED = Mock(status=RevertStatus.REVERTED, is_partial=False, logical_id="Queue")
+RUN = {"stack": "Shop", "region": "us-east-1", "reason": "undo", "planId": "plan", "number": 1}
+
+
+@table(
+    "fields, have_ended, is_expired",
+    {
+        "skipped": ({"results": [SKIPPED]}, True, True),
+        "timed out": ({"ending": RunStatus.EXPIRED}, True, True),
+        "findings are open": ({"results": [SKIPPED]}, False, False),
+        "no result": ({}, True, False),
+        "one was reverted": ({"results": [SKIPPED, REVERTED]}, True, False),
+        "partly written": ({"results": [PARTLY_WRITTEN]}, True, False),
+        "error": ({"results": [SKIPPED], "error": "Denied."}, True, False),
+    },
+)
+def test_run_expires_with_its_findings(fields: Any, have_ended: bool, is_expired: bool) -> None:
+    outcome = Mock(**{"results": [], "error": None, "ending": RunStatus.FAILED, **fields})
+    environment = Mock()
+    environment.audit_store.get_ended_findings.return_value.is_expired = have_ended
+    assert (finding_history.apply_expiry(outcome, environment) is not outcome) is is_expired
+
+
+@table(
+    "fields, in_sync, open_findings, is_marked",
+    {
+        "verified": ({}, {"Queue"}, [1], True),
+        "not verified": ({}, set(), [1], False),
+        "not reverted": ({"results": [SKIPPED]}, {"Queue"}, [1], False),
+        "no plan": ({"plan_id": None}, {"Queue"}, [1], False),
+        "nothing is open": ({}, {"Queue"}, [], False),
+    },
+)
+def test_only_verified_reverts_close_findings(
+    monkeypatch: pytest.MonkeyPatch, fields: Any, in_sync: set[str], open_findings: Any, is_marked: bool
+) -> None:
+    marked: list[Any] = []
+    stored = Mock(record=Mock(open_findings=open_findings), update=lambda change: change(None))
+    monkeypatch.setattr(finding_history, "list_in_sync", lambda _: in_sync)
+    monkeypatch.setattr(finding_history, "load_history", lambda *_: stored)
+    monkeypatch.setattr(finding_history, "mark_reverted", lambda _, paths, __: marked.append(paths))
+    environment = Mock()
+    items = [(name, Mock(path="Policy")) for name in ("Queue", "Other")]
+    environment.audit_store.get_plan.return_value.plan.list_items.return_value = items
+
+    finding_history.record_reverted_findings(Mock(**{"results": [REVERTED], **fields}), environment)
+
+    assert marked == [{("Queue", "Policy")}] * is_marked
+
+
+@table(
+    "run, status, digest, has_decision, expected",
+    {
+        "executed": (RUN, EXECUTED, "digest", True, ("by results", "")),
+        "forged decision": (RUN, EXECUTED, "other", True, (RunStatus.FAILED, "not received by the run")),
+        "no decision": (RUN, EXECUTED, None, False, (RunStatus.FAILED, "Failure: why")),
+        "no plan": (RUN | {"planId": None}, EXECUTED, "digest", True, (RunStatus.FAILED, "Failure: why")),
+        "no run": (RUN | {"number": None}, EXECUTED, "digest", True, (RunStatus.FAILED, "Failure: why")),
+        "expired": (RUN, RunStatus.EXPIRED.value, None, False, (RunStatus.EXPIRED, "")),
+    },
+)
+def test_ending(
+    monkeypatch: pytest.MonkeyPatch,
+    *,
+    run: Any,
+    status: str,
+    digest: str | None,
+    has_decision: bool,
+    expected: Any,
+) -> None:
+    monkeypatch.setattr(events, "RunOutcome", Mock)
+    monkeypatch.setattr(events, "compute_decision_digest", lambda _: "digest")
+    monkeypatch.setattr(events, "determine_run_status", lambda *_: "by results")
+    decision = Mock() if has_decision else None
+    store = Mock(get_decision=lambda *_: decision, get_verification=lambda *_: None, get_results=lambda _: {})
+    failed = PartialRunInput.model_validate({**run, "error": {"Error": "Failure", "Cause": "why"}})
+
+    outcome = build_outcome(failed, status, digest, store)
+
+    ending, error = expected
+    assert (outcome.ending, bool(outcome.error)) == (ending, bool(error))
+    assert error in str(outcome.error)
+
+
+@table(
+    "review, reason",
+    {"masked": ({"reason": "***"}, "***"), "without a reason": ({}, "undo"), "malformed": ("reason", "undo")},
+)
+def test_planner_masks_the_reason(review: Any, reason: str) -> None:
+    assert PartialRunInput.model_validate({**RUN, "review": review}).reason == reason
+
+
+def test_error_of_a_function_shows_its_message() -> None:
+    assert format_execution_error({"Error": "Failure", "Cause": '{"errorMessage": "why"}'}) == "Failure: why"
+    assert format_execution_error(None) is None
+
+
+@table(
+    "topic, topics", {"configured": ("outcomes", ["approvals", "outcomes"]), "none": (None, ["approvals"])}
+)
+def test_outcomes_topic(monkeypatch: pytest.MonkeyPatch, topic: str | None, topics: list[str]) -> None:
+    published: list[str] = []
+    monkeypatch.setattr(outcomes, "publish_notification", lambda _, arn, __: published.append(arn))
+    outcomes.publish_progress(Mock(approvals_topic_arn="approvals", outcomes_topic_arn=topic), Mock())
+    assert published == topics
