@@ -188,3 +188,21 @@ def test_date_of_the_schemas_moves_only_with_an_update(
     after = read(declared, declared, deployed_at=deployed_at)
     deployment = deploy(read({}, {}, deployed_at=MONDAY), after, schema_date=date.min)
     assert (deployment.schema_date != date.min) is is_renewed
+
+
+@pytest.mark.parametrize(
+    ("earlier", "captured", "is_reported", "expected"),
+    [
+        (["a", "b"], ["a"], False, ["a"]),
+        (["a", "b"], ["a"], True, ["a", "b"]),
+        (["a"], ["a", "b"], False, ["a"]),
+        ([], ["a"], False, []),
+    ],
+)
+def test_only_the_removal_of_an_attached_value_is_trusted(
+    earlier: Any, captured: Any, expected: Any, *, is_reported: bool
+) -> None:
+    kind = "AWS::ElasticLoadBalancing::LoadBalancer"
+    before, after = (read({}, {"Instances": value}, kind, by_cdkd=True) for value in (earlier, captured))
+    edits = [Difference(path=("Instances",), live=[])] * is_reported
+    assert deploy(before, after, *edits).observed == {"Instances": expected}

@@ -12,13 +12,13 @@ import pytest
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Source
-from driftwarden.core.model import Acceptance, CurrentOutputs, FailedOperation, Outcome, StateOrigin
+from driftwarden.core.model import UNKNOWN, Acceptance, CurrentOutputs, FailedOperation, Outcome, StateOrigin
 from driftwarden.scan.resource.result import build_uncompared_result
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
-from driftwarden.scan.snapshots.document import FailureSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.document import FailureSnapshot, OpenFinding, ResourceSnapshot, SideEffects
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects
-from tests.support.scan.snapshots import NOW, TIMEOUT, Scan, build_record
+from tests.support.scan.snapshots import FUNCTION, MONDAY, NOW, TIMEOUT, TUESDAY, Scan, build_record
 
 IT = frozenset({"It"})
 FAILURE = FailedOperation(
@@ -204,3 +204,42 @@ def test_side_effects_need_a_finished_deploy_and_both_histories(
     result, _ = diff(scan, stored, **{"history": Mock(), "events": Mock(), **options})
     assert result.resource.outcome is Outcome.CLEAN
     assert (separate.call_args and separate.call_args.kwargs["was_deployed"]) is was_deployed
+
+
+@pytest.mark.parametrize(("undeleted", "is_reported"), [(IT, True), (frozenset(), False)])
+def test_failed_deletion_explains_no_hidden_value(undeleted: Any, *, is_reported: bool) -> None:
+    stored = diff(Scan(build_record({TIMEOUT: UNKNOWN}, deployed_at=MONDAY), {TIMEOUT: 45}), None).snapshot
+    scan = Scan(
+        build_record({TIMEOUT: UNKNOWN}, deployed_at=TUESDAY),
+        {TIMEOUT: 60},
+        origin=StateOrigin(etag="2"),
+        failed_operation=replace(FAILURE, undeleted=undeleted),
+    )
+    assert bool(diff(scan, stored).result.differences) is is_reported
+
+
+@pytest.mark.parametrize("is_accepted", [True, False])
+def test_absorbed_edit_is_reported_unless_it_was_accepted(*, is_accepted: bool) -> None:
+    before = Scan(build_record({}, observed={TIMEOUT: 45}), {TIMEOUT: 45})
+    scan = Scan(build_record({}, observed={TIMEOUT: 60}), {TIMEOUT: 60}, origin=StateOrigin(etag="2"))
+    scan.scanner = replace(scan.scanner, accepted_captures={"It": [(TIMEOUT,)] * is_accepted})
+    assert bool(diff(scan, before.build_snapshot()).result.differences) is not is_accepted
+
+
+def test_hash_of_a_value_that_was_not_read_is_kept() -> None:
+    declared = {"Environment": {"Variables": {"A": UNKNOWN}}}
+    record = build_record(declared, FUNCTION)
+    stored = diff(Scan(record, {"Environment": {"Variables": {"A": "1"}}}), None).snapshot
+    snapshot = diff(Scan(record, {"Environment": UNKNOWN}), stored).snapshot
+    assert stored
+    assert snapshot
+    assert snapshot.unresolved == stored.unresolved != {}
+
+
+def test_pending_side_effect_survives_a_new_read_format() -> None:
+    change = OpenFinding(path=("Setting",), digests=())
+    effects = SideEffects(since=NOW, seen_at=NOW, operations=(), changes=(change,))
+    stored = change_deployment(read_formats={"Setting": 9})
+    scan = Scan({}, {"Setting": 2})
+    assert not diff(scan, stored).result.differences
+    assert diff(scan, stored.model_copy(update={"side_effects": effects})).result.differences

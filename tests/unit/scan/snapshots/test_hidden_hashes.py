@@ -226,3 +226,17 @@ def test_denied_reference_needs_no_action_if_hashes_watch_it(
     resource = excuse_unavailable(resource, baseline, HiddenChanges(detects_edit=detects_edit))
     assert resource.gaps == (replace(gap, fixable=not is_excused), *others)
     assert (resource.cause is NotComparedCause.REFUSED) is (has_other_gap or not is_excused)
+
+
+@pytest.mark.parametrize(
+    ("declaration", "is_masked"),
+    [(None, False), ("other", True)],
+    ids=["same declaration", "new declaration"],
+)
+def test_reference_that_was_no_secret_stays_plain_while_it_is_unreadable(
+    declaration: Any, *, is_masked: bool
+) -> None:
+    scan = hide("planted-two", REFERENCE)
+    (entry,) = compare(scan).entries.values()
+    (item,) = compare(scan, FIRST, declaration=declaration or entry.declaration).differences
+    assert (item.expected == "***") is is_masked

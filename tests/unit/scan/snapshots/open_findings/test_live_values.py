@@ -179,3 +179,8 @@ def test_child_is_read_from_its_collection(kind: str, name: str, read: Any, expe
 )
 def test_enclosing_value(root: Any, path: Path, expected: Any) -> None:
     assert get_enclosing_value(QUEUE, root, path) == expected
+
+
+def test_value_that_is_read_only_while_it_is_declared_is_not_known_to_be_gone() -> None:
+    scan = Scan(build_record({}, "AWS::CodeBuild::Project"), {})
+    assert read_live_value(scan.result, ("Environment", "HostKernel"), Kind.MODIFIED) is UNKNOWN
