@@ -38,6 +38,9 @@ def receive_findings(history: FindingHistory, handovers: Iterable[Handover]) -> 
         kept = [finding for finding in history.findings if finding.key not in received]
         history = history.model_copy(update={"findings": [*kept, *received.values()]})
         ids = {finding.revisions.id for finding in received.values()}
+        # After a failed save, the history has the findings again, but not their last alerts.
+        restored_ids = known_ids & {finding.revisions.id for finding in handover.findings}
+        ids |= restored_ids - history.sent.alerts.keys() - history.sent.urgent.keys()
         history = _copy_last_alerts(history, handover.source, ids)
     return history
 

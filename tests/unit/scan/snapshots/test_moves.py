@@ -120,7 +120,7 @@ def test_old_stack_keeps_the_findings_until_the_new_one_has_stored_them(refactor
     refactor.fleet.wait(1)
     refactor.fleet.run()
     assert (refactor.list_open(OLD), refactor.list_open("New")) == ([], [SECRET, PORT])
-    assert refactor.account.pager.counts[1], "an incident must stay open"
+    assert refactor.account.pager.counts == (1, 1)
 
 
 def test_findings_follow_from_a_deleted_stack_and_move_again(refactor: Refactor) -> None:
