@@ -21,6 +21,7 @@ RUN_FIRST: Final = (
     "integration/notifications/test_alert_sequences.py",
     "e2e",
     "integration/remediation/write/test_revert_invariant.py",
+    "integration/resources/test_response_fields.py",
     "integration/coordinate_fleet",
     "integration/infra",
     "integration/secrets",

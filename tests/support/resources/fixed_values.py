@@ -16,6 +16,11 @@ _RECORDS: Final = (_RECORD, _RECORD | {"AliasTarget": ABSENT})
 _STATEMENT: Final = {"Sid": "x", "Effect": "Allow", "Action": "x", "Principal": {"Service": "x"}}
 _INGRESS: Final = {"FromPort": 1, "ToPort": 1}
 
+PHYSICAL_IDS: Final = {
+    "AWS::ElasticLoadBalancingV2::LoadBalancer": "arn:aws:elb:eu-west-1:1:loadbalancer/app/x/1"
+}
+"""Ids whose form decides which requests a reader sends."""
+
 OMITTED: Final = (
     ("AdministrativeActions", ABSENT),
     ("CodeGenConfigurationNodes", ABSENT),
@@ -36,6 +41,12 @@ FIXED_VALUES: Final[Mapping[str, tuple[Mapping[str, Any], ...]]] = {
             "PolicyType": "TargetTrackingScaling",
         },
         {"RegionName": "eu-central-1", "BillingMode": "PAY_PER_REQUEST"},
+        {
+            "BillingMode": "PROVISIONED",
+            "DynamicScalingInSuspended": False,
+            "DynamicScalingOutSuspended": False,
+            "ScheduledScalingSuspended": False,
+        },
     ),
     "AWS::EC2::EIP": ({"InstanceId": ABSENT, "ServiceManaged": ABSENT},),
     "AWS::EC2::Instance": ({"RootDeviceName": "root", "Operator.Managed": False},),
@@ -47,7 +58,12 @@ FIXED_VALUES: Final[Mapping[str, tuple[Mapping[str, Any], ...]]] = {
     "AWS::KMS::Key": ({"KeySpec": "SYMMETRIC_DEFAULT"},),
     "AWS::Lambda::EventSourceMapping": ({"State": "Enabled"},),
     "AWS::Lambda::Permission": ({"Policy": json.dumps({"Statement": [_STATEMENT]})},),
-    "AWS::RDS::DBInstance": ({"DBClusterIdentifier": ABSENT},),
+    "AWS::RDS::DBInstance": (
+        {
+            "DBClusterIdentifier": ABSENT,
+            "DBInstanceAutomatedBackupsArn": "arn:aws:rds:eu-west-1:1:auto-backup:x",
+        },
+    ),
     "AWS::Route53::RecordSet": tuple(item | {"ResourceRecordSets.Type": "x"} for item in _RECORDS),
     "AWS::Route53::RecordSetGroup": _RECORDS,
     "AWS::SecretsManager::Secret": (

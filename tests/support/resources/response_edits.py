@@ -46,7 +46,7 @@ from driftwarden.secrets import OfflineResolver
 from scripts.generate.field_coverage import SPECIAL_TEXTS, build_full_template
 from scripts.generate.service_models import get_operation_model
 from scripts.generate.stub_reads import PROPERTIES, build_physical_id
-from tests.support.resources.fixed_values import FIXED_VALUES, OMITTED
+from tests.support.resources.fixed_values import FIXED_VALUES, OMITTED, PHYSICAL_IDS
 from tests.support.scan.captures import ScannerMemory
 
 APPEND: Final = "[]"
@@ -366,7 +366,7 @@ class ResponseEditor:
         record = ResourceState(
             logical_id="Subject",
             resource_type=spec.name,
-            physical_id=build_physical_id(spec),
+            physical_id=PHYSICAL_IDS.get(spec.name) or build_physical_id(spec),
             properties=full,
         )
         result, _ = _Stack(record, responses).read(responses)

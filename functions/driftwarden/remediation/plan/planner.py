@@ -42,6 +42,8 @@ from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.remediation.write.dry_run import AccessCheck, Blocker, DryRunner
 from driftwarden.remediation.write.scope import is_removal, is_requested
 from driftwarden.reports.next_steps import format_deletion_advice
+from driftwarden.resources.registry import list_watched_names
+from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
@@ -50,6 +52,7 @@ from driftwarden.secrets.physical_ids import mask_physical_id
 
 log = logging.getLogger(__name__)
 
+_WATCHED_REASON: Final = "a revert does not write this setting; restore it by hand, or accept it"
 _UNRECORDED_REASON: Final = (
     "the earlier value is not recorded; restore it by hand, deploy a change to this property "
     "(new code, for a function), or accept it"
@@ -206,6 +209,12 @@ def _split_by_blocker(
     return writable, by_blocker
 
 
+def _is_watched_field(result: ResourceScanResult, difference: Difference) -> bool:
+    """Return whether a difference is in a watched field other than code, which a deploy can restore."""
+    names = list_watched_names(result.record.resource_type) - {CODE_HASH}
+    return bool(difference.path) and difference.path[0] in names
+
+
 def _find_blocker(difference: Difference, checks: ResourceChecks) -> Blocker | None:
     """Return why a difference cannot be reverted, whatever the resource's type."""
     result = checks.result
@@ -215,6 +224,8 @@ def _find_blocker(difference: Difference, checks: ResourceChecks) -> Blocker | N
 
     if not difference.revertible:
         reason = _UNRECORDED_REASON
+        if _is_watched_field(result, difference):
+            reason = _WATCHED_REASON
         if difference.source is Source.SNAPSHOT:
             reason += f" ({describe_earlier_value(result, difference)})"
         return Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason)

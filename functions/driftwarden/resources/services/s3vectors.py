@@ -44,7 +44,7 @@ VECTOR_BUCKET = ParentType(
             "ListTagsForResource", {"resourceArn": "{main.vectorBucket.vectorBucketArn}"}, "tags", _NOT_FOUND
         ),
     ),
-    creation_marker="creationTime",
+    creation_marker="vectorBucket.creationTime",
     children=(
         build_optional_policy(
             "GetVectorBucketPolicy",

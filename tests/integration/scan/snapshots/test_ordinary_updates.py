@@ -13,6 +13,8 @@ import pytest
 
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import replace_value
+from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.spec.watched import CREATION_MARKER
 from tests.support.cloudformation.account import REGION, SHOP, TRUST, Account
 
 QUEUES = f"https://sqs.{REGION}.amazonaws.com/123456789012"
@@ -135,6 +137,15 @@ SAM_UPDATES: list[Update] = [
     {"Schedule": ABSENT, "Role.Policies": ABSENT},
     {"Worker.Handler": "index.handler", "Worker.Code": asset("3")},
 ]
+
+
+@pytest.fixture(autouse=True)
+def _ignore_recreation(monkeypatch: pytest.MonkeyPatch) -> None:
+    """`Provisioner` resets a queue or table by creating it again. CloudFormation updates it in place."""
+    for name in ("AWS::DynamoDB::Table", "AWS::SQS::Queue"):
+        spec = get_declaration(name)
+        assert spec
+        monkeypatch.delitem(spec.non_schema_fields, CREATION_MARKER)
 
 
 class Provisioner:

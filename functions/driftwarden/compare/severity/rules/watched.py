@@ -47,8 +47,7 @@ RULES: Final = (
     BuiltinRule(
         id="D-COPY",
         types="DocDB::DBCluster DynamoDB::Table KMS::Key Neptune::DBCluster RDS::DB* SecretsManager::Secret",
-        paths="AutomatedBackupsReplications CrossAccountReplicas ReadReplicaClusters ReadReplicas "
-        "ReplicaRegions Replicas",
+        paths="CrossAccountReplicas ReadReplicaClusters ReadReplicas ReplicaRegions Replicas",
         when=triggers.gains_value,
         level=SeverityLevel.HIGH,
         reason="a replica was added: it has access settings of its own",

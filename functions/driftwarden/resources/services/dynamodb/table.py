@@ -30,7 +30,8 @@ from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.siblings import collect_identifiers, mapping_or_empty
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import collect_identifiers, list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, removes_keyed_elements
@@ -140,6 +141,22 @@ _build_setting_call = partial(
 )
 
 
+def _list_undeclared_limits(context: ResourceRead) -> list[str]:
+    """List the request limits of the indexes that declare none. -1 means no limit."""
+    declared = list_or_empty(context.properties.get("GlobalSecondaryIndexes"))
+    limited = [
+        get_path(index, "IndexName") for index in declared if "OnDemandThroughput" in mapping_or_empty(index)
+    ]
+    limits = []
+    for index in context.get("GlobalSecondaryIndexes", []):
+        if index.get("IndexName") not in limited:
+            units = index.get("OnDemandThroughput", {})
+            limits += [
+                f"{index.get('IndexName')} {name} {count}" for name, count in units.items() if count > 0
+            ]
+    return limits
+
+
 def _list_replica_regions(context: ResourceRead) -> list[str]:
     regions = [item.get("RegionName") for item in context.get("Replicas", [])]
     return [region for region in regions if region != context.region]
@@ -197,6 +214,9 @@ TABLE = ParentType(
     creation_marker="TableId",
     non_schema_fields={
         "DisassociationProtectionEnabled": WatchedField("DisassociationProtectionEnabled", safe=(True,)),
+        "IndexRequestLimits": WatchedField(
+            _list_undeclared_limits, safe=([],), derived_from=("GlobalSecondaryIndexes",)
+        ),
         "Replicas": WatchedField(
             _list_replica_regions, empty=[], owned_by=_REPLICA_OWNERS, set_by=("UpdateTable",)
         ),

@@ -9,7 +9,7 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, SiblingLookup
-from driftwarden.resources.spec.watched import WatchedField, watch_additions, watch_elements
+from driftwarden.resources.spec.watched import WatchedField, watch_additions
 
 _CREATED_BY_AWS: Final = re.compile(r"^(application-autoscaling|autoscaled-reader)-|-green-[a-z0-9]{6}$")
 """The name of a reader that auto scaling adds, or of the copy in a blue/green deployment."""
@@ -61,15 +61,6 @@ _ACTIVITY_STREAM: Final = WatchedField(_read_activity_stream, empty={}, set_by=(
 INSTANCE_FIELDS: Final = {
     "ActivityStream": _ACTIVITY_STREAM,
     "AuditPolicyUnlocked": WatchedField(_is_audit_policy_unlocked, safe=(False,)),
-    "AutomatedBackupsReplications": watch_elements(
-        "DBInstanceAutomatedBackupsReplications",
-        "DBInstanceAutomatedBackupsArn",
-        derived_from=(
-            "AutomaticBackupReplicationRegion",
-            "AutomaticBackupReplicationKmsKeyId",
-            "AutomaticBackupReplicationRetentionPeriod",
-        ),
-    ),
     "CustomerOwnedIpEnabled": WatchedField("CustomerOwnedIpEnabled", safe=(False,)),
     "ReadReplicaClusters": _watch_replica_clusters("ReadReplicaDBClusterIdentifiers", "RDS"),
     "ReadReplicas": _watch_databases(
