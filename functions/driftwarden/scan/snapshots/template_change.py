@@ -3,8 +3,8 @@
 Some properties have parts that a deploy can change alone. For example, a new value of the environment
 variable A explains nothing about the variable B.
 
-A template also sets values by omission. If it declares a bucket's `PublicAccessBlockConfiguration` for the
-first time, and only with `BlockPublicAcls`, the other three settings are turned off.
+A template also sets values by omission. If it declares an access point's `PublicAccessBlockConfiguration` for
+the first time, and only with `BlockPublicAcls`, the other three settings are turned off.
 """
 
 from __future__ import annotations
@@ -55,6 +55,7 @@ class TemplateChange:
         )
 
         self._resource_type = resource_type
+        self._removed_digests = {(name,): old.declarations[name] for name in no_longer_declared}
         self._old_fields = old.declared_fields
         self._new_fields = new.declared_fields
 
@@ -86,6 +87,17 @@ class TemplateChange:
             if key in before and self._is_part_unchanged((*path, key)):
                 elements[key] = before[key]
         return list(elements.values())
+
+    def find_removed_boolean(self, path: Path) -> Any:
+        """Return the boolean that only the old template declared for a property, or ABSENT.
+
+        Without it, a property whose default AWS chooses, such as `PubliclyAccessible`, could take any value.
+        """
+        digest = self._removed_digests.get(path)
+        for value in (True, False):
+            if digest in (digest_value(value), digest_value(str(value).lower())):
+                return value
+        return ABSENT
 
     def implies(self, change: Difference, live: Properties) -> bool:
         """Return whether the new template omits each changed field, and that gives the field its live value.

@@ -144,7 +144,9 @@ class UnexplainedValueFinder:
         value = get_value(self.old.observed, path)
         if value in (ABSENT, MASK):
             value = self.encoder.encode_value(path, get_value(self._record.properties, path))
-        if value is ABSENT or not value:
+        if value is ABSENT:
+            return self.template.find_removed_boolean(path)
+        if not value:
             return value
         is_set_by_other_resources = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
         if (

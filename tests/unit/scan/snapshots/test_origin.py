@@ -87,6 +87,27 @@ def test_removed_declaration_explains_no_other_critical_value(
 
 
 @both_sources
+@pytest.mark.parametrize(
+    ("declared", "before", "after", "found"),
+    [
+        (False, False, True, ["PubliclyAccessible"]),
+        ("false", False, True, ["PubliclyAccessible"]),
+        (False, False, False, []),
+        (True, True, True, []),
+        (True, True, False, []),
+    ],
+)
+def test_default_that_aws_chooses_explains_no_critical_value(
+    source: str, declared: bool | str, found: list[str], *, before: bool, after: bool
+) -> None:
+    name = "PubliclyAccessible"
+    database = watch(source, "RDS::DBInstance", {name: declared}, {name: before})
+    database.deploy({}, {name: after})
+    assert database.scan() == database.scan() == found
+    assert database.scan({name: before and after}) == []
+
+
+@both_sources
 def test_critical_value_that_the_new_template_declares_is_no_drift(source: str) -> None:
     declared = {"AccessRules": {"AllowPublicOverrides": False}}
     public = {"AccessRules": {"AllowPublicOverrides": False, "GetObject": "public"}}
