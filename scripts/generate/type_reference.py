@@ -48,6 +48,9 @@ A scanner compares these settings only with its snapshot, and never reverts them
 property. `CreationMarker` changes if a resource is created again under its name. A type that Cloud Control
 reads has one if its schema has a creation time.
 
+A bucket, topic, function or parameter has none, because AWS does not say when it was created. Two normal
+changes are reported: a replica that a stack in another region adds, and a database's blue/green switchover.
+
 {watched}
 
 ## Deleted resources that a revert puts back
