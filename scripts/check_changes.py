@@ -65,10 +65,11 @@ def _find_package_tests(module: Path) -> set[Path]:
                 tests |= package_tests
                 break
 
-    if tests or source_root == ROOT:
-        return tests
-    # A Lambda package without a folder, such as `plan_revert`, is tested where its handler is imported.
-    return _find_importers(module.with_name("handler.py"))
+    # A Lambda package, such as `plan_revert`, is also tested where its handler is imported.
+    handler = module.with_name("handler.py")
+    if handler.exists():
+        tests |= _find_importers(handler)
+    return tests
 
 
 def _find_service_tests(module: Path) -> set[Path]:

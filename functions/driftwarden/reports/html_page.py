@@ -49,6 +49,7 @@ def _get_environment() -> Environment:
         trim_blocks=True,
     )
     environment.filters["keep_words_whole"] = _keep_words_whole
+    environment.filters["break_at_colons"] = _break_at_colons
     return environment
 
 
@@ -76,3 +77,8 @@ def _read_asset(name: str) -> str:
 
 def _compute_csp_hash(text: str) -> str:
     return f"sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}"
+
+
+def _break_at_colons(type_name: str) -> Markup:
+    """Let a browser break a long resource type after each `::`."""
+    return Markup("::<wbr>").join(_escape_value(part) for part in type_name.split("::"))

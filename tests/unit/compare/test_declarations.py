@@ -19,6 +19,8 @@ MAX_DEPTH = 16
 
 STATEMENT_ELEMENTS = ("Condition", "Effect", "NotAction", "NotPrincipal", "NotResource", "Resource")
 """The parts of a permission's statement that no template can declare."""
+SEVERAL_EVENTS = ("AWS::S3::Bucket", "Events")
+"""A template gives a notification one `Event`, but the API allows several."""
 
 each_described_type = pytest.mark.parametrize(
     "resource_type", [spec.name for spec in list_types() if spec.properties]
@@ -32,6 +34,8 @@ def iter_declared_paths(resource_type: str) -> Any:
     supplemented = spec.supplement.properties if spec.supplement else {}
     for path, prop in spec.properties.items():
         if spec.to_statement and path in STATEMENT_ELEMENTS:
+            continue
+        if (resource_type, path.rpartition(".")[2]) == SEVERAL_EVENTS:
             continue
         if (
             not (spec.has_reader or path in supplemented)

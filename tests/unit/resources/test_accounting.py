@@ -45,7 +45,7 @@ def nest(path: Path, value: Any) -> Any:
 
 def omit(type_name: str, reader: str, path: Path, names: list[str]) -> tuple[list[Path], list[Path]]:
     """Declare fields of an object that the response lacks. Return the differing paths and the gaps."""
-    declared = nest(path, {"Other": 1, **dict.fromkeys(names, VALUE)})
+    declared = nest(path, {"Other": 1, **{name: f"{VALUE} of {name}" for name in names}})
     live = nest(path, {"Other": 1})
     record = ResourceState(
         logical_id="It", resource_type=type_name, physical_id="it", properties=declared, provisioned_by=reader

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.findings.model import TrackedFinding
 from driftwarden.resources.registry import find_parent_type, find_service_reader
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
+
+if TYPE_CHECKING:
+    from driftwarden.findings.model import TrackedFinding
 
 
 def list_costly_reads(resource_type: str) -> list[str]:

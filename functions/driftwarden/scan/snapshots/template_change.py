@@ -55,7 +55,9 @@ class TemplateChange:
         )
 
         self._resource_type = resource_type
-        self._removed_digests = {(name,): old.declarations[name] for name in no_longer_declared}
+        self._removed_digests: dict[Path, str] = {
+            (name,): old.declarations[name] for name in no_longer_declared
+        }
         self._old_fields = old.declared_fields
         self._new_fields = new.declared_fields
 
