@@ -104,7 +104,9 @@ def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced(
         assert (doctor.status, "No subscriber" in doctor.out) == (0, False), doctor.output
 
         assert "is protected" in run("revert", "request", STACK, "--reason", "undo the edit").output
-        (execution,) = (arn for arn in list_running_executions(emulator) if f"-run:{plan_id}" in arn)
+        (execution,) = (
+            arn for arn in list_running_executions(emulator) if f"-run:Billing-{plan_id[:32]}" in arn
+        )
         approve = ("revert", "approve", plan_id, "--reason", "reviewed", "--deployment", STACK)
         Person.create(gate, "Approver").run(*approve)
         assert gate.wait_for_execution(execution)["status"] == "SUCCEEDED"

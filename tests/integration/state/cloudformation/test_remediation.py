@@ -170,11 +170,12 @@ def test_later_edit_of_an_accepted_value_is_reverted_only_if_selected(drifted: A
     assert "the accepted change is undone too" in selected.out
 
 
-def test_failed_stack_is_not_captured(account: Account) -> None:
+def test_capture_of_a_failed_stack_lasts_only_until_its_next_deploy(account: Account) -> None:
     account.install_driftwarden()
     account.deploy_queue().set_status("UPDATE_ROLLBACK_FAILED")
     account.scan()
-    assert '"observed"' not in account.read_bucket("reports")
+    assert '"lastDeployed":{' in account.read_bucket("reports")
     account.deploy_queue()
     account.scan()
-    assert '"observed"' in account.read_bucket("reports")
+    stored = account.read_bucket("reports")
+    assert ('"lastDeployed":{' in stored, '"observed"' in stored) == (False, True)
