@@ -244,7 +244,7 @@ class FakeApiGateway:
         if operation == "GetStage":
             if params["stageName"] not in self.rest["stages"]:
                 raise ClientError({"Error": {"Code": "NotFoundException"}}, operation)
-            return self.rest["stages"][params["stageName"]]
+            return {"stageName": params["stageName"], **self.rest["stages"][params["stageName"]]}
         if operation == "GetMethod":
             return self.rest["paths"][params["resourceId"]][params["httpMethod"]]
         resources = [
