@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import pytest
 
@@ -26,6 +27,7 @@ from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.scan.snapshots.move_index import StoredMoveIndex
 from driftwarden.state.acceptances import AcceptanceDocument
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.ownership.index_format import _Header
@@ -71,12 +73,29 @@ MODELS: dict[str, type[VersionedModel]] = {
 }
 """By key prefix."""
 
+UNRELEASED = (StoredMoveIndex,)
+"""No release has written these yet. Move them to `MODELS` when you record the objects of the next one."""
+
+
+def check_compatibility(model: type[VersionedModel], content: dict[str, Any]) -> None:
+    """Check that an object keeps an unknown field, and that a newer version of it is refused."""
+    extended = model.parse(json.dumps(content | {UNKNOWN_FIELD: 1}).encode())
+    assert json.loads(extended.to_json_bytes())[UNKNOWN_FIELD] == 1
+    with pytest.raises(InvalidObjectError, match="newer version"):
+        model.parse(json.dumps(content | {"schemaVersion": 99}).encode())
+
 
 def test_every_stored_object_is_listed() -> None:
     declared = re.findall(
         r"^class (\w+)\((?:VersionedModel|FactRecord)\)", "\n".join(SOURCES.values()), re.MULTILINE
     )
-    assert set(declared) - {base.__name__ for model in MODELS.values() for base in model.__mro__} == set()
+    listed = {base.__name__ for model in (*MODELS.values(), *UNRELEASED) for base in model.__mro__}
+    assert set(declared) - listed == set()
+
+
+@pytest.mark.parametrize("model", UNRELEASED)
+def test_unreleased_object_is_read_unless_its_version_is_newer(model: type[VersionedModel]) -> None:
+    check_compatibility(model, json.loads(model.model_validate({}).to_json_bytes()))
 
 
 @pytest.mark.parametrize(("key", "step"), [(INVENTORY, "discover"), (FLEET_REPORT, "summarize")])
@@ -175,7 +194,4 @@ def test_object_is_read_unless_its_version_is_newer(release: str, prefix: str) -
     ]
     assert bodies or release != __version__, "record this release's objects, as releasing.md describes"
     for content in map(json.loads, bodies):
-        extended = MODELS[prefix].parse(json.dumps(content | {UNKNOWN_FIELD: 1}).encode())
-        assert json.loads(extended.to_json_bytes())[UNKNOWN_FIELD] == 1
-        with pytest.raises(InvalidObjectError, match="newer version"):
-            MODELS[prefix].parse(json.dumps(content | {"schemaVersion": 99}).encode())
+        check_compatibility(MODELS[prefix], content)
