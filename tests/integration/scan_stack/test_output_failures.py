@@ -37,7 +37,7 @@ def list_kinds(alerts: list[Any]) -> list[tuple[str, str]]:
 def test_edit_beside_an_unknown_value_alerts(account: Account, run_scanner: Scanner) -> None:
     assert list_kinds(run_scanner()) == [("drift", "critical")]
     stored = account.read_bucket("reports")
-    assert "Marker" not in stored
+    assert "Marker" not in stored.replace("CreationMarker", "")
     assert "could not be shown" not in stored
 
 

@@ -3,12 +3,10 @@
 There is one for each account and region. It only points to snapshots, which confirm what it says.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Collection
 from datetime import timedelta
-from typing import Final, Literal
+from typing import Final, Literal, Self
 
 from pydantic import Field
 
@@ -34,7 +32,7 @@ class IndexedStack(ExtensibleModel):
     updated_at: Timestamp
     resources: str
 
-    def remove(self, digests: Collection[str]) -> IndexedStack:
+    def remove(self, digests: Collection[str]) -> Self:
         """Return the entry without some resources."""
         kept = [digest for digest in self.resources.split() if digest not in digests]
         return self.model_copy(update={"resources": " ".join(kept)})
