@@ -73,7 +73,7 @@ MODELS: dict[str, type[VersionedModel]] = {
 }
 """By key prefix."""
 
-UNRELEASED = (StoredMoveIndex,)
+UNRELEASED: tuple[type[VersionedModel], ...] = (StoredMoveIndex,)
 """No release has written these yet. Move them to `MODELS` when you record the objects of the next one."""
 
 
