@@ -8,6 +8,7 @@ from urllib.parse import quote, unquote
 from driftwarden.core.model import StackId, StackRef
 
 ACCOUNTS: Final = "accounts/"
+DIGEST_QUEUE: Final = "digest/queue/"
 EVENTS: Final = "events/"
 FLEETS: Final = "fleets/"
 GATE_LOG: Final = f"{EVENTS}gate/"
@@ -61,6 +62,11 @@ def build_history_key(stack: StackId) -> str:
 def build_log_key(prefix: str, day: str, stack: StackId, name: str) -> str:
     """Return `{prefix}{day}/{account}/{region}/{stack}/{name}.jsonl`, an object of the event log."""
     return f"{prefix}{day}/{build_stack_path(stack)}/{name}.jsonl"
+
+
+def build_digest_queue_prefix(stack: StackId) -> str:
+    """Return the prefix under which a stack's scanner queues changes for the digest."""
+    return f"{DIGEST_QUEUE}{build_stack_path(stack)}/"
 
 
 def build_snapshot_key(stack: StackId) -> str:
