@@ -106,6 +106,8 @@ class Finding:
         seen_as_drift: For a template mismatch, whether a scan reported it before a deploy captured it.
         awaits_deployment: Whether another stack's running deployment may explain it.
         trusted_roles: The roles for which a rule with `by` would hide it.
+        rule_roles: The roles of the rules with `by` for its path, whatever its value and severity. Empty if
+            anything but such a rule hides it.
         status: Its age and attribution. Set when a scanner publishes the report.
         evidence: Set if the scan had the finding history.
     """
@@ -125,6 +127,7 @@ class Finding:
     seen_as_drift: bool = False
     awaits_deployment: bool = False
     trusted_roles: tuple[str, ...] = field(default=(), compare=False)
+    rule_roles: tuple[str, ...] = field(default=(), compare=False)
     status: FindingStatus | None = None
     evidence: Evidence | None = field(default=None, compare=False, repr=False)
 

@@ -86,6 +86,7 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
             is_drift=counts_as_drift(finding, document.policy),
             revertible=finding.revertible,
             awaits_deployment=finding.awaits_deployment,
+            rule_roles=finding.rule_roles,
         ),
         evidence=_convert_evidence(finding, document),
     )

@@ -58,6 +58,7 @@ class Assessment:
         is_drift: False for a value that is only listed in reports, because of the `undeclared` setting.
         revertible: A revert can restore the expected value.
         awaits_deployment: The first alert can wait for another stack's deployment, which may explain it.
+        rule_roles: The roles of the rules with `by` for its path, whatever its value and severity.
     """
 
     rule: str = ""
@@ -66,6 +67,7 @@ class Assessment:
     is_drift: bool = True
     revertible: bool = True
     awaits_deployment: bool = False
+    rule_roles: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

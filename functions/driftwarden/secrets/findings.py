@@ -88,6 +88,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         seen_as_drift=difference.seen_as_drift,
         awaits_deployment=difference.is_foreign.awaits_deployment,
         trusted_roles=tuple(map(baseline.redactor.redact_text, difference.trusted_roles)),
+        rule_roles=tuple(map(baseline.redactor.redact_text, difference.rule_roles)),
         evidence=difference.evidence,
     )
 

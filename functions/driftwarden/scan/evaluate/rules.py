@@ -112,13 +112,21 @@ class RuleMatcher:
             or by_ignore_rule
         )
         trusted: dict[str, Suppression] = {}
+        rule_roles: tuple[str, ...] = ()
         if not suppression:
+            rule_roles = self._list_rule_roles(candidate)
             trusted = self._match_author_rules(candidate, level)
             suppression = self._suppress_by_author(candidate, trusted)
 
         if suppression and built_in.level.is_at_least(severity.level):
             severity = built_in
-        return replace(difference, severity=severity, suppression=suppression, trusted_roles=tuple(trusted))
+        return replace(
+            difference,
+            severity=severity,
+            suppression=suppression,
+            trusted_roles=tuple(trusted),
+            rule_roles=rule_roles,
+        )
 
     def acknowledge_gaps(self, record: ResourceState, resource: RedactedResource) -> ResourceResult:
         """Mark the fixable gaps at which a rule ignores every value.
@@ -171,6 +179,15 @@ class RuleMatcher:
         if not reason:
             return None
         return Suppression(kind=SuppressionKind.RULE, reason=reason, managed_by=tool.name)
+
+    def _list_rule_roles(self, candidate: Candidate) -> tuple[str, ...]:
+        """Return the roles of the rules with `by` whose paths cover the finding, or lead into its value."""
+        roles = [
+            shorten_role(rule.by, self._account)
+            for rule in self._log.list_in_force(self._author_rules)
+            if candidate.is_addressed(rule) or candidate.is_addressed_in_part(rule)
+        ]
+        return tuple(dict.fromkeys(roles))
 
     def _match_author_rules(self, candidate: Candidate, level: SeverityLevel) -> dict[str, Suppression]:
         """Return each role whose rules would hide the finding if it were the confirmed author."""
