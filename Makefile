@@ -48,6 +48,7 @@ FAST_TESTS := tests/unit \
 	tests/integration/notifications/test_alert_text.py \
 	tests/integration/process_change_events \
 	tests/integration/scan_stack/test_scan_stack_pipeline.py \
+	tests/integration/send_digest \
 	tests/integration/stop_executions
 # The test paths in ARGS, which replace those of the target.
 TEST_PATHS = $(filter tests/%,$(ARGS))

@@ -14,7 +14,14 @@ import pytest
 from coordinate_fleet.handler import handler as coordinate
 from tests.support.memory.tool_estate import MemoryAccount
 
-PACKAGES = ("coordinate_fleet", "driftwarden", "scan_stack", "tests.integration", "tests.support")
+PACKAGES = (
+    "coordinate_fleet",
+    "driftwarden",
+    "scan_stack",
+    "send_digest",
+    "tests.integration",
+    "tests.support",
+)
 _BATCH_WINDOW = timedelta(seconds=30)
 Alert = dict[str, Any]
 """The JSON body of an alert, with its `subject`, `text`, `attributes` and `topic`."""
@@ -51,7 +58,7 @@ class MemoryFleet:
                 delay = _BATCH_WINDOW + timedelta(seconds=request["DelaySeconds"])
                 self._queue.append((self._offset + delay, request["MessageBody"]))
             if operation == "Publish":
-                self._alerts.append(_parse_alert(request))
+                self._alerts.append(parse_alert(request))
             return response
 
         monkeypatch.setattr(account, "call", intercept)
@@ -112,7 +119,7 @@ class MemoryFleet:
                 monkeypatch.setattr(module, "datetime", Clock)
 
 
-def _parse_alert(request: dict[str, Any]) -> Alert:
+def parse_alert(request: dict[str, Any]) -> Alert:
     bodies, topic = json.loads(request["Message"]), request["TopicArn"].rpartition(":")[2]
     if "MessageStructure" not in request:
         return {**bodies, "topic": topic}

@@ -115,7 +115,7 @@ def _build_document(
         sender=context.name,
         grouping=outline.grouping,
         stack_count=len(outline.stacks),
-        stacks=_list_stack_groups(outline.stacks[: limit * _NAMES_PER_ENTRY]),
+        stacks=list_stack_groups(outline.stacks[: limit * _NAMES_PER_ENTRY]),
         update_count=len(outline.updates),
         updates=Counter(update.change for update in outline.updates if update.change != "unchanged"),
         severities=Counter(update.cause.level for update in outline.updates),
@@ -169,7 +169,8 @@ def _build_location(outline: Outline) -> dict[str, Any]:
     return fields
 
 
-def _list_stack_groups(stacks: Sequence[StackId]) -> list[AlertStacks]:
+def list_stack_groups(stacks: Sequence[StackId]) -> list[AlertStacks]:
+    """Group stacks by account, region and source."""
     groups = group_by(stacks, lambda stack: (stack.account, stack.region, stack.source))
     return [
         AlertStacks(account=account, region=region, source=source, names=[stack.name for stack in own])

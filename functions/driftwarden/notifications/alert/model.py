@@ -37,6 +37,7 @@ AlertKind: TypeAlias = Literal[
     "undelivered",
     "ended",
     "resolved",
+    "digest",
     "test",
 ]
 """An alert with several causes has the first of their kinds."""
@@ -44,6 +45,7 @@ AlertChange: TypeAlias = Literal["new", "changed", "accepted", "resolved", "pers
 EntryUpdate: TypeAlias = Literal[
     "new", "expired", "changed", "raised", "reminder", "ended", "transient", "destroyed", "notice"
 ]
+DigestAction: TypeAlias = Literal["set", "undone", "ended", "accepted", "ignored", "stackDeleted", "open"]
 
 
 class AlertEntry(JsonModel):
@@ -156,6 +158,27 @@ class AlertCause(JsonModel):
     other_account_count: int = 0
 
 
+class AlertDigestLine(JsonModel):
+    """One author's changes of one property, or the open findings of that property.
+
+    `severity`, `logicalId` and `summary` are those of the last of the most severe values, which may be gone.
+    """
+
+    severity: SeverityLevel
+    author: _Name = ""
+    type: _Text = ""
+    path: _Text = ""
+    logical_id: _Text = ""
+    summary: _Text = ""
+    counts: dict[DigestAction, int]
+    first_at: str = Field(description="When a scan saw the first of them.")
+    last_at: str
+    stacks: list[_Name] = Field(description="The first names, of `stackCount`.")
+    stack_count: int
+    finding_ids: list[_Name] = Field(description="The first ids, of `findingCount`.")
+    finding_count: int
+
+
 class AlertStacks(JsonModel):
     """The alert's stacks in one account and region."""
 
@@ -240,6 +263,7 @@ class AlertDocument(JsonModel):
     problems: list[AlertNotice]
     notices: list[AlertNotice]
     not_compared: list[AlertGap]
+    digest: list[AlertDigestLine] = Field(default=[], description="A digest has these instead of entries.")
     omitted: dict[str, int] = Field(description="The number of updates that each list had no room for.")
     scan: AlertScan | None = None
     introduction: list[_Message] = Field(default=[], description="The lines before the email's entries.")

@@ -12,6 +12,7 @@ from typing import Final
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.notifications.alert.model import AlertDocument, AlertFinding, AlertNotice
 from driftwarden.notifications.alert.text_causes import format_causes
+from driftwarden.notifications.alert.text_digest import format_digest
 from driftwarden.notifications.alert.text_entries import (
     LINE_LENGTH,
     EntryText,
@@ -34,6 +35,8 @@ def format_body(document: AlertDocument) -> list[str]:
     """List the lines about the findings and the stacks, without commands and links."""
     if document.ignore_file:
         entries = _format_rule_changes(document)
+    elif document.kind == "digest":
+        entries = format_digest(document)
     elif document.grouping:
         entries = format_causes(document)
     else:

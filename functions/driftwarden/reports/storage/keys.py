@@ -9,6 +9,7 @@ from driftwarden.core.model import StackId, StackRef
 
 ACCOUNTS: Final = "accounts/"
 DIGEST_QUEUE: Final = "digest/queue/"
+DIGEST_STATE_KEY: Final = "digest/state.json"
 EVENTS: Final = "events/"
 FLEETS: Final = "fleets/"
 GATE_LOG: Final = f"{EVENTS}gate/"
@@ -17,6 +18,7 @@ LATEST: Final = "latest/"
 ORGANIZATION_KEY: Final = f"{FLEETS}organization.json"
 OWNERSHIP: Final = "ownership/"
 PAGES: Final = "pages/"
+DIGEST_PAGES: Final = f"{PAGES}digests/"
 REPORTS: Final = "reports/"
 RESOURCE_INDEXES: Final = "names/"
 RULE_RECORDS: Final = "rules/"
@@ -67,6 +69,11 @@ def build_log_key(prefix: str, day: str, stack: StackId, name: str) -> str:
 def build_digest_queue_prefix(stack: StackId) -> str:
     """Return the prefix under which a stack's scanner queues changes for the digest."""
     return f"{DIGEST_QUEUE}{build_stack_path(stack)}/"
+
+
+def build_digest_page_key(day: str, recipient: str) -> str:
+    """Return the key of the full text of a digest. `day` is `YYYY-MM-DD`."""
+    return f"{DIGEST_PAGES}{day}/{encode_segment(recipient)}.txt"
 
 
 def build_snapshot_key(stack: StackId) -> str:

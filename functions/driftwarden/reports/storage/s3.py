@@ -148,6 +148,13 @@ class ReportBucket:
             raise self.build_error("PutObject", key, error) from error
         return response["ETag"]
 
+    def delete(self, key: str) -> None:
+        """Call s3:DeleteObject, which also succeeds if the object is missing."""
+        try:
+            self.client.delete_object(**self.bucket_params, Key=key)
+        except AWS_ERRORS as error:
+            raise self.build_error("DeleteObject", key, error) from error
+
     def rewrite(self, key: str, document: VersionedModel) -> None:
         """Replace an object that has one writer at a time, keeping its unknown fields.
 

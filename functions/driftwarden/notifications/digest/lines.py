@@ -1,0 +1,149 @@
+"""Groups changes and open findings into the lines of a digest, without I/O."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.notifications.alert.model import DigestAction
+from driftwarden.notifications.digest.queue import QueuedChange
+
+UNKNOWN_AUTHOR: Final = "an unknown author"
+
+
+class LineKey(NamedTuple):
+    """What the entries of one line share.
+
+    Attributes:
+        action: `set` also stands for `undone`, so that an author's edits of a property share a line.
+        level: Only for open findings, because a daily digest has just the critical ones.
+    """
+
+    action: DigestAction
+    author: str
+    resource_type: str
+    path: str
+    level: SeverityLevel | None = None
+
+
+class Entry(NamedTuple):
+    """A change or an open finding. `at` is when a scan first saw it."""
+
+    at: str
+    action: DigestAction
+    severity: SeverityLevel
+    stack: StackId
+    logical_id: str
+    finding_id: str
+    summary: str
+
+    def format(self) -> str:
+        """Return the entry's line in the stored digest."""
+        names = (self.stack.description, self.logical_id, self.finding_id)
+        place = ", ".join(filter(None, names))
+        return escape_controls(f"{self.at} {self.severity} {self.action}: {place}: {self.summary}")
+
+
+@dataclass(slots=True)
+class Line:
+    """The entries of one author and property."""
+
+    key: LineKey
+    entries: list[Entry] = field(default_factory=list)
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it has open findings instead of changes."""
+        return self.key.action == "open"
+
+    @property
+    def leading_entry(self) -> Entry:
+        """The last of the most severe values, even if it is gone."""
+        return max(self.entries, key=lambda entry: (-entry.severity.rank, entry.action == "set", entry.at))
+
+    def count_actions(self) -> Counter[DigestAction]:
+        """Count the entries of each action."""
+        return Counter(entry.action for entry in self.entries)
+
+
+@dataclass(slots=True)
+class Digest:
+    """What one topic, or chat, has yet to receive.
+
+    Attributes:
+        unreadable: A sentence about each object that could not be read.
+        batches: The ids of the queue's objects that concern it, including those that it has received.
+        is_covered_by_chat: Whether chat gets all of it too.
+    """
+
+    lines: dict[LineKey, Line] = field(default_factory=dict)
+    unreadable: list[str] = field(default_factory=list)
+    batches: set[str] = field(default_factory=set)
+    is_covered_by_chat: bool = True
+
+    @property
+    def has_open_findings(self) -> bool:
+        return any(line.is_open for line in self.lines.values())
+
+    def add(self, key: LineKey, entry: Entry) -> None:
+        """Add an entry to its line."""
+        if key not in self.lines:
+            self.lines[key] = Line(key)
+        self.lines[key].entries.append(entry)
+
+    def select_lines(self, *, is_weekly: bool) -> list[Line]:
+        """List the changes and the open findings that are due, most severe first."""
+        due = [
+            line
+            for line in self.lines.values()
+            if is_weekly or not line.is_open or line.key.level is SeverityLevel.CRITICAL
+        ]
+        return sorted(due, key=_rank_line)
+
+
+def describe_change(change: QueuedChange) -> tuple[LineKey, Entry]:
+    """Return a queued change as an entry, with the key of its line."""
+    key = LineKey(change.action, "", change.resource_type, change.path)
+    if change.action in ("set", "undone"):
+        author = " and ".join(sorted(change.authors)) or UNKNOWN_AUTHOR
+        key = key._replace(action="set", author=author)
+    entry = Entry(
+        at=change.seen_at,
+        action=change.action,
+        severity=change.severity,
+        stack=change.stack_id,
+        logical_id=change.logical_id,
+        finding_id=change.finding_id,
+        summary=change.summary,
+    )
+    return key, entry
+
+
+def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[LineKey, Entry]:
+    """Return an open finding as an entry, with the key of its line."""
+    author = ""
+    if finding.attribution.who:
+        author = finding.attribution.who.summary
+    summary = finding.description
+    if finding.state is FindingState.UNKNOWN:
+        summary += ", which the last scan could not check"
+    entry = Entry(
+        at=finding.timeline.first_seen,
+        action="open",
+        severity=finding.level,
+        stack=stack,
+        logical_id=finding.logical_id,
+        finding_id=finding.get_id(stack),
+        summary=summary,
+    )
+    return LineKey("open", author, finding.type, finding.path, finding.level), entry
+
+
+def _rank_line(line: Line) -> tuple[int, bool, int, str]:
+    """Within a severity, edits come first. A rare one comes before a routine one, which may then be cut."""
+    leading = line.leading_entry
+    return leading.severity.rank, line.key.action != "set", len(line.entries), leading.at

@@ -1,0 +1,155 @@
+"""What each recipient of the digest has received.
+
+A recipient's day is claimed before its digest is published, and its changes are recorded afterwards. A crash
+between the two therefore causes no second digest that day, and the next day's has those changes.
+"""
+
+from collections.abc import Callable, Collection
+from datetime import date, timedelta
+from typing import Annotated, Final, Literal
+from uuid import uuid4
+
+from pydantic import AfterValidator, Field
+
+from driftwarden.core.errors import PublishError
+from driftwarden.core.json_model import Timestamp
+from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.reports.storage.conditional import put_if_unchanged
+from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_MAX_ATTEMPTS: Final = 5
+_WEEK: Final = timedelta(days=7)
+_Day = Annotated[str, AfterValidator(lambda text: date.fromisoformat(text).isoformat())]
+
+
+class RecipientRecord(ExtensibleModel):
+    """The deliveries to one topic, or to chat.
+
+    Attributes:
+        claimed_on: The last day on which a digest may have been published.
+        claimed_by: Identifies the invocation that claimed that day.
+        batches: The ids of the queue's objects that it has received.
+    """
+
+    claimed_on: _Day | None = None
+    claimed_by: str = ""
+    batches: list[str] = Field(default=[])
+
+
+class DigestState(VersionedModel):
+    """The stored state of the digest.
+
+    Attributes:
+        next_weekly_on: When all open findings are next listed.
+        weekly_due: The recipients that have not received the last such list.
+        finished_at: When an invocation last ended, even if it had nothing to send.
+        problems: What that invocation could not deliver, redacted.
+    """
+
+    schema_version: Literal[1] = 1
+    recipients: dict[str, RecipientRecord] = Field(default={})
+    next_weekly_on: _Day | None = None
+    weekly_due: list[str] = Field(default=[])
+    finished_at: Timestamp | Literal[""] = ""
+    problems: list[str] = Field(default=[])
+
+    def get_recipient(self, name: str) -> RecipientRecord:
+        """Return a recipient's record, which is empty before its first digest."""
+        return self.recipients.get(name, RecipientRecord())
+
+    def update_recipient(self, name: str, **fields: object) -> "DigestState":
+        """Return the state with other values in a recipient's record."""
+        record = self.get_recipient(name).model_copy(update=fields)
+        return self.model_copy(update={"recipients": self.recipients | {name: record}})
+
+
+class DigestStateStore:
+    """Loads the state, and updates it for one day with conditional writes.
+
+    All methods raise `PublishError` if S3 fails, or if a newer release wrote the state.
+
+    Attributes:
+        was_corrupt: The stored state was unusable, so an empty one replaces it.
+    """
+
+    def __init__(self, bucket: ReportBucket, day: date) -> None:
+        self.day = day
+        self.was_corrupt = False
+        self._bucket = bucket
+        self._invocation = uuid4().hex
+        self.state, self._etag = self._load()
+
+    def schedule_weekly(self, recipients: Collection[str]) -> None:
+        """On every seventh day, make the list of all open findings due for the recipients that have some."""
+
+        def schedule(state: DigestState) -> DigestState:
+            due = set(state.weekly_due).intersection(recipients)
+            next_day = self.day + _WEEK - timedelta(days=1)
+            if state.next_weekly_on:
+                next_day = date.fromisoformat(state.next_weekly_on)
+            if next_day <= self.day:
+                due = set(recipients)
+                next_day = self.day + _WEEK
+            return state.model_copy(
+                update={"next_weekly_on": next_day.isoformat(), "weekly_due": sorted(due)}
+            )
+
+        self._update(schedule)
+
+    def claim(self, recipient: str) -> bool:
+        """Return whether this invocation may publish the recipient's digest of the day."""
+        day = self.day.isoformat()
+
+        def add_claim(state: DigestState) -> DigestState:
+            if state.get_recipient(recipient).claimed_on == day:
+                return state
+            return state.update_recipient(recipient, claimed_on=day, claimed_by=self._invocation)
+
+        self._update(add_claim)
+        return self.state.get_recipient(recipient).claimed_by == self._invocation
+
+    def release(self, recipient: str) -> None:
+        """Let a retry publish the digest that this invocation could not."""
+        self._update(lambda state: state.update_recipient(recipient, claimed_on=None))
+
+    def record_delivery(self, recipient: str, batches: Collection[str]) -> None:
+        """Record that a recipient has these objects of the queue, and any weekly list that was due."""
+
+        def record(state: DigestState) -> DigestState:
+            due = [name for name in state.weekly_due if name != recipient]
+            state = state.update_recipient(recipient, batches=sorted(batches))
+            return state.model_copy(update={"weekly_due": due})
+
+        self._update(record)
+
+    def record_end(self, now: str, problems: list[str]) -> None:
+        """Record the invocation's result for `doctor`."""
+        self._update(lambda state: state.model_copy(update={"finished_at": now, "problems": problems}))
+
+    def _load(self) -> tuple[DigestState, str | None]:
+        stored = self._bucket.get(DIGEST_STATE_KEY)
+        if stored is None:
+            return DigestState(), None
+        body, etag = stored
+        try:
+            return DigestState.parse(body), etag
+        except InvalidObjectError as error:
+            error.raise_if_newer(self._bucket.name, DIGEST_STATE_KEY)
+            self.was_corrupt = True
+            return DigestState(), etag
+
+    def _update(self, change: Callable[[DigestState], DigestState]) -> None:
+        for _ in range(_MAX_ATTEMPTS):
+            state = change(self.state)
+            if state == self.state:
+                return
+            if etag := put_if_unchanged(self._bucket, DIGEST_STATE_KEY, state.to_json_bytes(), self._etag):
+                self.state = state
+                self._etag = etag
+                return
+            self.state, self._etag = self._load()
+        raise PublishError(
+            f"s3://{self._bucket.name}/{DIGEST_STATE_KEY} was not saved because every write conflicted. "
+            "Check that the role has s3:GetObject on it."
+        )

@@ -1,0 +1,1 @@
+"""The Lambda function that sends the daily digest."""

@@ -1,0 +1,196 @@
+"""Reads the queue and the finding histories, and sorts their content by recipient."""
+
+from __future__ import annotations
+
+import hashlib
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import Final, NamedTuple, TypeVar
+
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.names import format_s3_uri
+from driftwarden.core.model import StackId
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.store import locate_history
+from driftwarden.fleet.inventory import StackInventory
+from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding
+from driftwarden.notifications.digest.queue import ChangeBatch
+from driftwarden.notifications.digest.state import DigestState
+from driftwarden.reports.storage.keys import (
+    DIGEST_QUEUE,
+    HISTORIES,
+    build_fleet_key,
+    build_history_key,
+    build_stack_path,
+)
+from runtime.function import log_error
+from send_digest.environment import DigestEnvironment
+
+_CONCURRENT_READS: Final = 32
+M = TypeVar("M", bound=VersionedModel)
+
+
+class Recipient(NamedTuple):
+    """Chat, an owner's topic, or the shared topic. `name` identifies it in the state and in keys."""
+
+    name: str
+    owner: str = ""
+
+
+CHAT: Final = Recipient("chat")
+SHARED_TOPIC: Final = Recipient("alerts")
+
+
+class _Routing(NamedTuple):
+    uses_chat: bool
+    owner: str = ""
+
+
+class _ReadFailure(NamedTuple):
+    reason: str
+    is_corrupt: bool = False
+
+
+class DigestCollector:
+    """Builds each recipient's digest. An object that cannot be read is named in it.
+
+    Attributes:
+        batch_keys: The keys of the queue's objects that may be deleted once they are delivered, by id.
+    """
+
+    def __init__(self, environment: DigestEnvironment, state: DigestState) -> None:
+        self.digests: dict[Recipient, Digest] = defaultdict(Digest)
+        self.batch_keys: dict[str, str] = {}
+        self._environment = environment
+        self._bucket = environment.bucket
+        self._received = {name: set(record.batches) for name, record in state.recipients.items()}
+        self._members: dict[StackId, _Routing] = {}
+        self._has_all_members = True
+        self._seen_changes: dict[StackId, set[str]] = defaultdict(set)
+        # For a stack that is no longer watched, and for an object that belongs to no stack.
+        self._default_routing = _Routing(uses_chat=bool(environment.chat_topic_arn))
+
+    def collect(self) -> None:
+        """Fill `digests`. Raises `PublishError` if the bucket cannot be listed."""
+        self._load_members()
+        self._collect_changes()
+        self._collect_open_findings()
+
+    def add_unreadable(self, key: str, reason: str, routing: _Routing | None = None) -> None:
+        """Name an object in the digests that may lack something because of it."""
+        sentence = log_error(f"Not included: {format_s3_uri(self._bucket.name, key)} {reason}")
+        for recipient in self._select_recipients(routing or self._default_routing):
+            self.digests[recipient].unreadable.append(sentence)
+
+    def _load_members(self) -> None:
+        for fleet, uses_chat in self._environment.fleets.items():
+            # A fleet has no inventory before its first run.
+            for key, inventory in self._load_all([build_fleet_key(fleet, "inventory.json")], StackInventory):
+                if isinstance(inventory, _ReadFailure):
+                    self.add_unreadable(key, inventory.reason)
+                    self._has_all_members = False
+                    continue
+                for member in inventory.members:
+                    self._members[member.stack_id] = _Routing(uses_chat, member.owner)
+
+    def _collect_changes(self) -> None:
+        keys = [entry["Key"] for entry in self._bucket.list_objects(DIGEST_QUEUE)]
+        for key, batch in self._load_all(keys, ChangeBatch):
+            batch_id = hashlib.sha256(key.encode()).hexdigest()[:16]
+            if isinstance(batch, ChangeBatch):
+                self.batch_keys[batch_id] = key
+                self._add_batch(batch_id, batch)
+                continue
+            self.add_unreadable(key, batch.reason)
+            if batch.is_corrupt:
+                # No later read can succeed, so it is deleted once it was named. S3 keeps its version.
+                self.batch_keys[batch_id] = key
+                for recipient in self._select_recipients(self._default_routing):
+                    self.digests[recipient].batches.add(batch_id)
+
+    def _add_batch(self, batch_id: str, batch: ChangeBatch) -> None:
+        for change in batch.changes:
+            key, entry = describe_change(change)
+            seen = self._seen_changes[entry.stack]
+            if change.id in seen:
+                continue
+            seen.add(change.id)
+            routing = self._find_routing(entry.stack) or self._default_routing
+            for recipient in self._select_recipients(routing, change.owner):
+                digest = self.digests[recipient]
+                digest.batches.add(batch_id)
+                if batch_id not in self._received.get(recipient.name, ()):
+                    digest.add(key, entry)
+
+    def _collect_open_findings(self) -> None:
+        stacks = {
+            build_history_key(stack): stack
+            for stack in self._bucket.list_stacks(HISTORIES)
+            # Without a fleet's inventory, any stack may be watched.
+            if self._find_routing(stack) or not self._has_all_members
+        }
+        for key, history in self._load_all(list(stacks), FindingHistory):
+            stack = stacks[key]
+            routing = self._find_routing(stack) or self._default_routing
+            if isinstance(history, _ReadFailure):
+                self.add_unreadable(key, history.reason, routing)
+            elif not history.is_valid_for(locate_history(self._bucket, stack).empty):
+                self.add_unreadable(key, "is corrupt.", routing)
+            elif not history.destroyed_at:
+                self._add_history(stack, history, routing)
+
+    def _add_history(self, stack: StackId, history: FindingHistory, routing: _Routing) -> None:
+        for finding in history.open_findings:
+            if finding.is_resource_drift and finding.is_confirmed:
+                key, entry = describe_open_finding(stack, finding)
+                for recipient in self._select_recipients(routing, history.owner):
+                    self.digests[recipient].add(key, entry)
+
+    def _find_routing(self, stack: StackId) -> _Routing | None:
+        """Return None if the stack is not watched."""
+        listed = self._environment.settings.stacks
+        for path in map(build_stack_path, stack.with_ancestors):
+            if path in listed:
+                return _Routing(listed[path])
+        return self._members.get(stack)
+
+    def _select_recipients(self, routing: _Routing, owner: str = "") -> list[Recipient]:
+        """Return who gets an entry. If chat does not, note that the topic needs a subscriber."""
+        owner = owner or routing.owner
+        topic = SHARED_TOPIC
+        if owner in self._environment.settings.owners:
+            topic = Recipient(f"alerts-{owner}", owner)
+        if routing.uses_chat:
+            return [topic, CHAT]
+        self.digests[topic].is_covered_by_chat = False
+        return [topic]
+
+    def _load_all(self, keys: Sequence[str], model: type[M]) -> Iterator[tuple[str, M | _ReadFailure]]:
+        """Yield the objects that exist. They are parsed one at a time, to limit memory."""
+        with ThreadPoolExecutor(_CONCURRENT_READS) as pool:
+            for start in range(0, len(keys), _CONCURRENT_READS):
+                chunk = keys[start : start + _CONCURRENT_READS]
+                for key, body in zip(chunk, pool.map(self._download, chunk), strict=True):
+                    if isinstance(body, _ReadFailure):
+                        yield key, body
+                    elif body is not None:
+                        yield key, _parse(body, model)
+
+    def _download(self, key: str) -> bytes | _ReadFailure | None:
+        try:
+            body = self._bucket.get_body(key)
+            # Only a listing tells a denied object from a missing one.
+            if body is None and any(entry["Key"] == key for entry in self._bucket.list_objects(key)):
+                return _ReadFailure("is denied. Check the policies of the bucket and its key.")
+        except PublishError as error:
+            return _ReadFailure(f"could not be read. {error}")
+        return body
+
+
+def _parse(body: bytes, model: type[M]) -> M | _ReadFailure:
+    try:
+        return model.parse(body)
+    except InvalidObjectError as error:
+        return _ReadFailure(f"{error}.", is_corrupt=not error.is_newer)

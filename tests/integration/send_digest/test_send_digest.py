@@ -1,0 +1,274 @@
+"""The digest function on the in-memory account."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import ConfigurationError, PublishError
+from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
+from driftwarden.notifications.digest.queue import QueuedChange, queue_changes
+from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY
+from driftwarden.reports.storage.s3 import ReportBucket
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
+from tests.support.memory.watched_stack import HISTORY, WatchedStack
+from tests.support.notifications.digests import build_change, read_full_digest, run_digest
+
+DAYS = [datetime(2026, 3, 2, 8, tzinfo=UTC) + timedelta(days=number) for number in range(15)]
+CHAT = f"arn:aws:sns:us-east-1:{ACCOUNT}:chat"
+INVENTORY = "fleets/all/inventory.json"
+
+
+@pytest.fixture
+def shop(monkeypatch: pytest.MonkeyPatch) -> WatchedStack:
+    return WatchedStack(monkeypatch)
+
+
+def enqueue(*changes: QueuedChange) -> None:
+    queue_changes(ReportBucket(get_default_clients(), "reports"), changes)
+
+
+def list_queue(shop: WatchedStack) -> list[str]:
+    return [key for key in shop.objects if key.startswith(DIGEST_QUEUE)]
+
+
+def open_port(shop: WatchedStack) -> None:
+    shop.live["Ssh"] = 1
+    shop.scan()
+
+
+def fail_topic(patch: pytest.MonkeyPatch, shop: WatchedStack, topic: str, error: BaseException) -> None:
+    call = shop.call
+
+    def fail(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        if operation == "Publish" and request["TopicArn"].endswith(topic):
+            raise error
+        return call(operation, request)
+
+    patch.setattr(shop, "call", fail)
+
+
+def test_has_one_line_for_each_author_and_property(shop: WatchedStack) -> None:
+    enqueue(build_change(1), build_change(2), build_change(3, action="undone"))
+    enqueue(build_change(2), build_change(4, authors=[], severity="high"))
+    enqueue(build_change(5, action="stackDeleted", stack="pr-7", severity="low"))
+
+    (digest,) = run_digest(shop, DAYS[0])
+
+    assert digest["subject"] == "HIGH [digest] Driftwarden: DelaySeconds changed (Shop), 2 more"
+    assert digest["text"].splitlines()[1:4] == [
+        "HIGH  Queue DelaySeconds in Shop: set once by an unknown author, Mar 01 04:15 (the delay is 4)",
+        (
+            "MEDIUM  Queue DelaySeconds in Shop: set 2 times and undone once by role Tuner, "
+            "Mar 01 01:15 to 03:15 (the delay is 2)"
+        ),
+        "LOW  1 short-lived stack deleted: pr-7, Mar 01 05:15",
+    ]
+    assert "the delay is 1" in read_full_digest(shop, digest)
+    assert not list_queue(shop)
+    assert not run_digest(shop, DAYS[1])
+
+
+def test_link_has_the_lines_that_do_not_fit(shop: WatchedStack) -> None:
+    enqueue(*(build_change(n, path=f"Tags.T{n}", summary="é\nFORGED" * 200) for n in range(100)))
+
+    (digest,) = run_digest(shop, DAYS[0])
+
+    page = read_full_digest(shop, digest)
+    assert "... and 92 more in the report." in digest["text"]
+    assert len(json.dumps(shop.messages[0])) < 262_144
+    assert all(f"Tags.T{number} " in page for number in range(100))
+    assert "\nFORGED" not in page + digest["text"]
+
+
+def test_critical_finding_is_listed_daily_and_others_weekly(shop: WatchedStack) -> None:
+    shop.live["Queue"] = 60
+    open_port(shop)
+
+    digests = [digest for day in DAYS for digest in run_digest(shop, day)]
+
+    assert len(digests) == len(DAYS)
+    assert digests[0]["subject"].startswith("CRITICAL [digest] Driftwarden: still open: port 22")
+    assert [n for n, digest in enumerate(digests) if "VisibilityTimeout" in digest["text"]] == [6, 13]
+
+
+def test_failed_weekly_list_is_sent_the_next_day(shop: WatchedStack) -> None:
+    shop.live["Queue"] = 60
+    shop.scan()
+    assert not run_digest(shop, DAYS[0])
+    shop.fault = "Publish"
+    with pytest.raises(PublishError):
+        run_digest(shop, DAYS[6])
+    shop.fault = ""
+
+    assert run_digest(shop, DAYS[7])
+    assert not run_digest(shop, DAYS[8])
+
+
+@pytest.mark.parametrize(("field", "count"), [("members", 1), ("excluded", 0), ("destroyed", 0)])
+def test_only_members_of_a_fleet_are_listed(shop: WatchedStack, field: str, count: int) -> None:
+    open_port(shop)
+    member = {"account": ACCOUNT, "region": "us-east-1", "stack": "Shop", "roleArn": "", "statePrefix": ""}
+    shop.objects[INVENTORY] = json.dumps({"fleet": "all", field: [member]}).encode()
+
+    assert len(run_digest(shop, DAYS[0], DIGEST_FLEETS='{"all": false, "new": false}')) == count
+
+
+def test_nested_stack_has_the_chat_setting_of_its_listed_parent(shop: WatchedStack) -> None:
+    enqueue(build_change(stack="Shop~Queues"))
+    settings = json.dumps({"stacks": {f"{ACCOUNT}/us-east-1/Shop": False}, "owners": []})
+
+    (digest,) = run_digest(shop, DAYS[0], DIGEST_SETTINGS=settings, CHAT_TOPIC_ARN=CHAT)
+
+    assert digest["topic"] == "alerts"
+
+
+def test_destroyed_stack_is_not_listed(shop: WatchedStack) -> None:
+    open_port(shop)
+    shop.destroy()
+    shop.scan()
+
+    assert not run_digest(shop, DAYS[0])
+
+
+def test_owners_without_a_topic_share_one_digest(shop: WatchedStack) -> None:
+    enqueue(*(build_change(stack=owner, owner=owner) for owner in ("web", "data", "ops")))
+    settings = json.dumps({"stacks": {}, "owners": ["web"]})
+
+    web, chat, shared = run_digest(
+        shop, DAYS[0], DIGEST_SETTINGS=settings, OWNER_TOPICS="of-", CHAT_TOPIC_ARN=CHAT
+    )
+
+    assert (web["topic"], web["stacks"][0]["names"]) == ("of-web", ["web"])
+    assert (shared["topic"], shared["stacks"][0]["names"]) == ("alerts", ["data", "ops"])
+    assert "set 3 times" in chat["content"]["description"]
+
+
+def test_change_after_the_digest_waits_for_the_next_day(shop: WatchedStack) -> None:
+    enqueue(build_change(1))
+    run_digest(shop, DAYS[0])
+    enqueue(build_change(2))
+
+    assert not run_digest(shop, DAYS[0] + timedelta(hours=9))
+    assert "the delay is 2" in run_digest(shop, DAYS[1] - timedelta(hours=1))[0]["text"]
+
+
+def test_start_after_midnight_does_not_skip_the_next_day(shop: WatchedStack) -> None:
+    open_port(shop)
+    late = datetime(2026, 3, 3, 0, 5, tzinfo=UTC)
+
+    assert run_digest(shop, late, event={"scheduledTime": "2026-03-02T23:00:00Z"})
+    assert run_digest(shop, late.replace(hour=23), event={"scheduledTime": "2026-03-03T23:00:00Z"})
+
+
+@pytest.mark.parametrize("topic", ["alerts", "chat"])
+@pytest.mark.parametrize("day", [0, 1])
+def test_only_the_failed_route_gets_the_retry(shop: WatchedStack, topic: str, day: int) -> None:
+    enqueue(build_change())
+    with pytest.MonkeyPatch.context() as patch:
+        fail_topic(patch, shop, topic, build_client_error("InternalError"))
+        with pytest.raises(PublishError, match=topic):
+            run_digest(shop, DAYS[0], CHAT_TOPIC_ARN=CHAT)
+    assert len(shop.messages) == 1
+
+    assert [digest["topic"] for digest in run_digest(shop, DAYS[day], CHAT_TOPIC_ARN=CHAT)] == [topic]
+    assert not list_queue(shop)
+
+
+def test_crash_while_publishing_moves_the_changes_to_the_next_day(shop: WatchedStack) -> None:
+    enqueue(build_change())
+    with pytest.MonkeyPatch.context() as patch:
+        fail_topic(patch, shop, "alerts", SystemExit())
+        with pytest.raises(SystemExit):
+            run_digest(shop, DAYS[0])
+
+    assert not run_digest(shop, DAYS[0])
+    assert run_digest(shop, DAYS[1])
+
+
+@pytest.mark.parametrize(
+    "fault",
+    ["ListObjectsV2", "PutObject digest/state", "PutObject pages/", "late PutObject", "DeleteObject"],
+)
+def test_s3_failure_and_retry_send_one_digest(shop: WatchedStack, fault: str) -> None:
+    enqueue(build_change())
+    shop.fault = fault
+    with pytest.raises(PublishError):
+        run_digest(shop, DAYS[0])
+    shop.fault = ""
+
+    run_digest(shop, DAYS[0])
+
+    assert len(shop.messages) == 1
+
+
+@pytest.mark.parametrize("moment", ["ListObjectsV2", "PutObject", "Publish"])
+def test_concurrent_invocations_send_one_digest(
+    shop: WatchedStack, monkeypatch: pytest.MonkeyPatch, moment: str
+) -> None:
+    open_port(shop)
+    shop.messages.clear()
+    call = shop.call
+    moments = {moment}
+
+    def interrupt(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        if operation in moments:
+            moments.clear()
+            run_digest(shop, DAYS[0])
+        return call(operation, request)
+
+    monkeypatch.setattr(shop, "call", interrupt)
+    run_digest(shop, DAYS[0])
+
+    assert len(shop.messages) == 1
+
+
+@pytest.mark.parametrize(
+    ("empty", "is_kept"), [({"alerts"}, False), ({"chat"}, False), ({"alerts", "chat"}, True)]
+)
+def test_changes_wait_until_the_topic_or_chat_has_a_subscriber(
+    shop: WatchedStack, monkeypatch: pytest.MonkeyPatch, empty: set[str], is_kept: bool
+) -> None:
+    monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.TEMPLATE.value)
+    enqueue(build_change())
+    shop.empty_topics = empty
+
+    run_digest(shop, DAYS[0], CHAT_TOPIC_ARN=CHAT)
+
+    assert bool(list_queue(shop)) == is_kept
+    assert (b"no confirmed subscriber" in shop.objects[DIGEST_STATE_KEY]) == is_kept
+
+
+@pytest.mark.parametrize("key", [HISTORY, INVENTORY, f"{DIGEST_QUEUE}a.json"])
+@pytest.mark.parametrize("fault", ["corrupt", "newer", "denied", "InternalError"])
+def test_unreadable_object_is_named_and_the_rest_is_sent(shop: WatchedStack, key: str, fault: str) -> None:
+    enqueue(build_change())
+    shop.objects[key] = b"planted-secret"
+    if fault == "newer":
+        shop.objects[key] = b'{"schemaVersion": 99}'
+    elif fault == "denied":
+        shop.denied.add(key)
+    elif fault == "InternalError":
+        shop.fault = f"GetObject {key}"
+
+    (digest,) = run_digest(shop, DAYS[0])
+
+    assert all(part in digest["text"] for part in (f"s3://reports/{key}", fault, "role Tuner"))
+    assert "planted-secret" not in str(digest) + read_full_digest(shop, digest)
+    assert (key not in shop.objects) == (fault == "corrupt" and key.startswith(DIGEST_QUEUE))
+
+
+def test_corrupt_state_is_named_and_replaced(shop: WatchedStack) -> None:
+    shop.objects[DIGEST_STATE_KEY] = b'{"nextWeeklyOn": "soon"}'
+
+    assert DIGEST_STATE_KEY in run_digest(shop, DAYS[0])[0]["text"]
+    assert not run_digest(shop, DAYS[1])
+
+
+def test_invalid_event_says_what_to_send(shop: WatchedStack) -> None:
+    with pytest.raises(ConfigurationError, match=r"scheduledTime.*Send \{\}"):
+        run_digest(shop, event={"scheduledTime": "today"})

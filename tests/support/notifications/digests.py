@@ -1,0 +1,104 @@
+"""Runs the digest function on an in-memory account."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from datetime import datetime
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+import send_digest.handler
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.notifications.digest.queue import QueuedChange
+from driftwarden.notifications.sinks.sns import has_owner_topic
+from driftwarden.reports.storage.keys import HISTORIES
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_fleet import Alert, parse_alert
+
+CONTEXT: Any = SimpleNamespace(
+    function_name="digest",
+    memory_limit_in_mb=512,
+    invoked_function_arn=f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:digest",
+    aws_request_id="digest",
+)
+
+
+def run_digest(
+    account: Any, now: datetime | None = None, *, event: object = None, **variables: str
+) -> list[Alert]:
+    """Invoke the handler, and return what it published. The handler's errors are raised.
+
+    The fleets that have an inventory are watched. Without one, every stack with a history is listed. All use
+    chat if `CHAT_TOPIC_ARN` is set.
+
+    Args:
+        account: Has the `objects` of the reports bucket, and receives botocore's requests in `call`.
+        now: Replaces the handler's clock. A recipient gets one digest for each UTC day.
+        event: Replaces the empty event.
+        variables: Further environment variables.
+    """
+    published = []
+    call = account.call
+
+    def record(operation: str, request: dict[str, Any]) -> Any:
+        response = call(operation, request)
+        if operation == "Publish":
+            published.append(parse_alert(request))
+        return response
+
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in (_build_settings(account.objects, os.environ | variables) | variables).items():
+            patch.setenv(name, value)
+        if now:
+            patch.setattr(send_digest.handler, "datetime", SimpleNamespace(now=lambda _: now))
+        patch.setattr(account, "call", record)
+        send_digest.handler.handler(event or {}, CONTEXT)
+    return published
+
+
+def read_full_digest(account: Any, digest: Alert) -> str:
+    """Return the text to which a digest links. It has a line for each change, with the finding's id."""
+    return str(account.objects[digest["page"].split("/", 3)[3]].decode())
+
+
+def build_change(number: int = 0, **fields: Any) -> QueuedChange:
+    """Return an edit of the queue of the stack Shop. `number` sets its id and hour."""
+    defaults = {
+        "id": str(number),
+        "seen_at": f"2026-03-01T{number % 24:02}:15:00Z",
+        "action": "set",
+        "severity": "medium",
+        "account": ACCOUNT,
+        "region": "us-east-1",
+        "stack": "Shop",
+        "source": "cdkd",
+        "finding_id": "f-1",
+        "logical_id": "Queue",
+        "resource_type": "AWS::SQS::Queue",
+        "path": "DelaySeconds",
+        "authors": ["role Tuner"],
+        "summary": f"the delay is {number}",
+    }
+    return QueuedChange.model_validate(defaults | fields)
+
+
+def _build_settings(objects: dict[str, bytes], variables: dict[str, str]) -> dict[str, str]:
+    uses_chat = bool(variables.get("CHAT_TOPIC_ARN"))
+    fleets = [key.split("/")[1] for key in objects if re.fullmatch(r"fleets/[^/]+/inventory\.json", key)]
+    stacks = []
+    if not fleets:
+        stacks = [k.removeprefix(HISTORIES).removesuffix(".json") for k in objects if k.startswith(HISTORIES)]
+    owners = []
+    if prefix := variables.get("OWNER_TOPICS"):
+        names = {name for body in objects.values() for name in re.findall(rb'"owner": ?"([^"]+)"', body)}
+        topic = variables["ALERTS_TOPIC_ARN"]
+        clients = get_default_clients()
+        owners = [name for name in map(bytes.decode, names) if has_owner_topic(clients, topic, prefix, name)]
+    return {
+        "DIGEST_FLEETS": json.dumps(dict.fromkeys(fleets, uses_chat)),
+        "DIGEST_SETTINGS": json.dumps({"stacks": dict.fromkeys(stacks, uses_chat), "owners": owners}),
+    }
