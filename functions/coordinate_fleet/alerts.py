@@ -19,6 +19,7 @@ from driftwarden.fleet.alert_state import locate_alert_state, parse_stack_paths
 from driftwarden.notifications.causes import Hold, compute_id
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.holds import CAUSE_INTERVAL
+from driftwarden.reports.storage.keys import build_stack_path
 from runtime.function import log_error, logger
 from runtime.inventory_cache import load_cached_inventory
 
@@ -46,6 +47,7 @@ def send_requested_alerts(batch: Mapping[str, Any], environment: FleetEnvironmen
         merged = AlertRequest(
             fleet=fleet,
             stacks=sorted({path for request in own for path in request.stacks}),
+            manual_stacks=sorted({path for request in own for path in request.manual_stacks}),
             has_rule_changes=any(request.has_rule_changes for request in own),
         )
         senders.append(_send_requested(merged, environment))
@@ -73,11 +75,14 @@ def _send_requested(request: AlertRequest, environment: FleetEnvironment) -> Fle
         return sender
     stacks = parse_stack_paths((*request.stacks, *claimed.record.waiting_stacks))
     updates = sender.stacks.load_updates(sorted(stacks.intersection(m.stack_id for m in inventory.members)))
-    outcome = sender.send(claimed, updates, replace(sender.situation, is_run=False))
+    manual = parse_stack_paths(request.manual_stacks)
+    outcome = sender.send(claimed, updates, replace(sender.situation, is_run=False, manual_stacks=manual))
 
     # Request another delivery for the time when the first held cause may be sent again.
     if causes := {update.cause for update in outcome.held if update.hold is Hold.SAME_CAUSE}:
         sent_at = min(claimed.record.sent.recent_causes[compute_id(*cause)] for cause in causes)
         delay = parse_timestamp(sent_at) + CAUSE_INTERVAL - parse_timestamp(now)
-        queue_alerts(get_default_clients(), queue, AlertRequest(fleet=request.fleet), delay)
+        held = manual.intersection(update.stack for update in outcome.held)
+        retry = AlertRequest(fleet=request.fleet, manual_stacks=sorted(map(build_stack_path, held)))
+        queue_alerts(get_default_clients(), queue, retry, delay)
     return sender

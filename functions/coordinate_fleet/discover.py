@@ -5,7 +5,7 @@ A stack is left out if the rule file excludes it, or if another scanner has prec
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any
@@ -19,7 +19,8 @@ from coordinate_fleet.scan_events import write_scan_events
 from coordinate_fleet.schedule import group_scans, plan_scans
 from coordinate_fleet.sender import FleetSender
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.model import StackId
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.fleet.alert_state import locate_alert_state
@@ -37,7 +38,7 @@ class _RuleSettings:
     """The settings of the rule file that a run applies."""
 
     exclusions: Sequence[Exclusion]
-    reminder_seconds: Mapping[SeverityLevel, int]
+    alert_settings: AlertSettings
 
 
 def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
@@ -73,8 +74,8 @@ def _choose_settings(rules: RuleRecord | None, previous: StackInventory) -> _Rul
     """Return the settings of the rule file, or those of the previous run if the file is unavailable."""
     now = datetime.now(UTC)
     if rules is None:
-        return _RuleSettings(drop_expired(previous.exclusions, now), previous.reminder_seconds)
-    return _RuleSettings(drop_expired(rules.exclusions, now), rules.reminder_seconds)
+        return _RuleSettings(drop_expired(previous.exclusions, now), previous.alert_settings)
+    return _RuleSettings(drop_expired(rules.exclusions, now), rules.alert_settings)
 
 
 def _compare_with_previous(
@@ -103,7 +104,7 @@ def _compare_with_previous(
     run_fields = {
         "marks": listed.marks,
         "exclusions": settings.exclusions,
-        "reminder_seconds": settings.reminder_seconds,
+        "alert_settings": settings.alert_settings,
         "excluded": excluded,
         "listed_at": listed_at,
         "selection": selection,

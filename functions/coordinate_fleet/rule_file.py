@@ -1,4 +1,4 @@
-"""Records the exclusions and reminder intervals of the rule file, and returns those that a run applies.
+"""Records the exclusions and alert settings of the rule file, and returns those that a run applies.
 
 Only discovery applies an exclusion, and only once its announcement is queued. An exclusion that is added and
 removed between two runs therefore stops no scan.

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from datetime import timedelta
 
 from coordinate_fleet.sender import FleetSender
 from driftwarden.core.formatting.timestamps import has_elapsed
@@ -16,7 +15,7 @@ from driftwarden.findings.store import StoredRecord
 from driftwarden.fleet.alert_state import AlertState, parse_stack_paths
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import StackRow
-from driftwarden.notifications.causes import Update, format_topic, is_metadata
+from driftwarden.notifications.causes import Update
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.reminders import find_due_reminders
 from driftwarden.notifications.situation import WEEK, Situation
@@ -30,6 +29,8 @@ def send_run_alerts(
     inventory: StackInventory,
     rows: Sequence[StackRow],
     previous: Collection[StackId],
+    *,
+    is_manual: bool,
 ) -> None:
     """Send all that is due in a fleet, including reminders and the alert about first scans.
 
@@ -39,6 +40,7 @@ def send_run_alerts(
         inventory: The fleet's stacks.
         rows: Their current status, which shows whose histories to load.
         previous: The stacks of the previous run. One that has left may have an update that was not sent.
+        is_manual: A person started the run.
     """
     now = sender.situation.now
     sender.send_rule_changes()
@@ -54,10 +56,8 @@ def send_run_alerts(
     ]
     updates = list_updates(claimed.record, now, routes=sender.routes)
     updates += sender.stacks.load_updates(due)
-    reminded = _find_reminded_owners(sender.situation, claimed.record, rows, owners, updates)
-    updates += sender.stacks.load_updates(
-        row.stack_id for row in rows if row.levels and owners[row.stack_id] in reminded
-    )
+    reminded = _list_reminded_stacks(sender.situation, claimed.record, rows, owners, updates)
+    updates += sender.stacks.load_updates(reminded)
     if not claimed.is_saved:
         # Without the stored state, every run would repeat the reminders.
         updates = [update for update in updates if update.change != "unchanged"]
@@ -69,8 +69,9 @@ def send_run_alerts(
         initial_stacks=parse_stack_paths(state.record.initial_stacks) & owners.keys(),
         watched_stacks=owners.keys() - destroyed,
         short_lived=_find_short_lived(inventory, destroyed, now),
-        open_metadata=_collect_open_metadata(rows, owners),
     )
+    if is_manual:
+        situation = replace(situation, manual_stacks=owners.keys())
     unscanned = {row.stack_id for row in rows if row.resources is None}
 
     def update_initial_stacks(after: AlertState, failed: Collection[StackId]) -> AlertState:
@@ -81,17 +82,16 @@ def send_run_alerts(
     sender.send(claimed, updates, situation, update_initial_stacks)
 
 
-def _find_reminded_owners(
+def _list_reminded_stacks(
     situation: Situation,
     state: AlertState,
     rows: Sequence[StackRow],
     owners: Mapping[StackId, str],
     updates: Sequence[Update],
-) -> set[str]:
-    """Return the owners who may get a reminder now, so that all their open findings must be loaded."""
-    # The interval zero is `every-scan`, which reminds of more than the rows show.
-    if timedelta() in situation.reminders.values():
-        return set(owners.values())
+) -> list[StackId]:
+    """List the stacks that may be in a reminder now, such as those whose scans fail."""
+    if situation.settings.every_scan:
+        return [row.stack_id for row in rows if row.levels]
 
     items = [
         (update.owner, update.reminder_period, update.alert_record.at)
@@ -101,7 +101,8 @@ def _find_reminded_owners(
     for row in rows:
         for period, alerted_at in row.alerted_at.items():
             items.append((owners[row.stack_id], period, alerted_at))
-    return {owner for _, owner in find_due_reminders(items, state.sent, situation)}
+    due = {owner for _, owner in find_due_reminders(items, state.sent, situation)}
+    return [row.stack_id for row in rows if row.alerted_at and owners[row.stack_id] in due]
 
 
 def _find_short_lived(inventory: StackInventory, destroyed: Collection[StackId], now: str) -> set[StackId]:
@@ -112,18 +113,6 @@ def _find_short_lived(inventory: StackInventory, destroyed: Collection[StackId],
         if member.appeared_at and not has_elapsed(member.appeared_at, now, WEEK):
             short_lived.add(member.stack_id)
     return short_lived
-
-
-def _collect_open_metadata(rows: Sequence[StackRow], owners: Mapping[StackId, str]) -> set[tuple[str, str]]:
-    """Return the owner and `Cause.topic` of each open finding about a tag or a description."""
-    found = set()
-    for row in rows:
-        if row.destroyed_at:
-            continue
-        for finding in row.findings:
-            if is_metadata(finding.rule, finding.severity):
-                found.add((owners[row.stack_id], format_topic(finding.type, finding.path)))
-    return found
 
 
 def _list_incident_stacks(state: AlertState, rows: Sequence[StackRow]) -> list[StackId]:

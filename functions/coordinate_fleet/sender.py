@@ -55,7 +55,7 @@ class FleetSender:
             now=now,
             fleet=inventory.fleet,
             routes=self.routes,
-            reminders=inventory.reminders,
+            settings=inventory.alert_settings,
             interval_minutes=settings.scan_interval_minutes or 60,
         )
         has_topic = partial(

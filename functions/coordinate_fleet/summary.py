@@ -81,7 +81,8 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     previous_stacks = set()
     if previous:
         previous_stacks = {row.stack_id for row in previous.stacks}
-    send_run_alerts(sender, state, inventory, rows, previous_stacks)
+    is_scheduled = is_scheduled_request(event.execution_input)
+    send_run_alerts(sender, state, inventory, rows, previous_stacks, is_manual=not is_scheduled)
 
     report = _build_report(event, environment, inventory, rows, now)
     _store_report(bucket, event.name, report.keep_unknown_fields(previous))
@@ -89,7 +90,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     sender.raise_errors()
     # One unreadable account has its own alert, and does not mean that scanning has stopped.
     has_scanned = any(not row.problem for row in rows)
-    if environment.heartbeat_url and has_scanned and is_scheduled_request(event.execution_input):
+    if environment.heartbeat_url and has_scanned and is_scheduled:
         send_heartbeat(environment.heartbeat_url)
     return {"totals": report.totals.model_dump(by_alias=True, mode="json"), "report": key}
 

@@ -72,6 +72,11 @@ class ScanEvent(ScannerSettings):
         return bool(self.touched)
 
     @property
+    def is_manual(self) -> bool:
+        """Whether a person started the scan of this stack."""
+        return not (self.scheduled_time or self.is_event_scan or self.is_part_of_run)
+
+    @property
     def is_full_listed_scan(self) -> bool:
         """Whether it is a full scan of a stack that has its own scanner, instead of a fleet's."""
         return not self.fleet and not self.is_event_scan

@@ -14,6 +14,7 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.findings.facts import AccountRecord, Problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.store import locate_record
@@ -59,6 +60,8 @@ def _request_fleet_delivery(context: ScanContext, history: FindingHistory, rules
     request = AlertRequest(
         fleet=event.fleet, stacks=[build_stack_path(context.stack)], has_rule_changes=has_rule_changes
     )
+    if event.is_manual:
+        request = request.model_copy(update={"manual_stacks": request.stacks})
     try:
         queue_alerts(get_default_clients(), event.alerts_queue, request)
     except PublishError as error:
@@ -78,13 +81,15 @@ def _deliver_directly(
         interval_minutes=event.scan_interval_minutes,
         has_account_record=bool(event.role_arn and not event.fleet),
     )
+    if event.is_manual:
+        situation = replace(situation, manual_stacks={history.record.stack_id})
 
     rule_files = []
     if not event.fleet:
         control_rules = load_control_rules(context, rules)
         rule_files = [rules, control_rules]
         if control_rules.file:
-            situation = replace(situation, reminders=control_rules.file.reminders)
+            situation = replace(situation, settings=control_rules.file.alerts)
 
     # A scanner may not read its earlier reports, so this one stands in for them.
     sender = context.environment.create_sender(event, event.stack, lambda _: history, lambda _: scan.report)
@@ -127,7 +132,7 @@ def _deliver_account(
     empty = locate_record(context.bucket, key, AccountRecord(), build_corrupt_prefix(context.stack))
     stored, error = empty.store_facts(track)
 
-    account_situation = replace(situation, is_run=document.is_role_denied, reminders={})
+    account_situation = replace(situation, is_run=document.is_role_denied, settings=AlertSettings())
     outcome = deliver_shared(stored, account_situation, replace(sender, name=account))
     if error:
         outcome.errors.append(log_error(error))

@@ -14,7 +14,7 @@ from typing import Any, Final
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.findings.automation import awaits_author
+from driftwarden.findings.author_wait import awaits_author
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.findings.schedule import MAX_QUIET_SCANS

@@ -140,6 +140,7 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
 
     # 4. Collect what the later steps need to update the history and to alert.
     reverts, warnings = loading_reverts.result()
+    warnings += rule_file.warnings
     if rule_file.problem:
         warnings += (redactor.sanitize_text(" ".join(rule_file.problem)),)
     omitted = describe_omitted_reads(resource.resource_type for resource in report.resources)

@@ -58,7 +58,7 @@ def record_rules(
 
 
 def load_control_rules(context: ScanContext, used: RecordedRules) -> RecordedRules:
-    """Return the control bucket's file, which has a listed stack's reminder intervals.
+    """Return the control bucket's file, which has a listed stack's alert settings.
 
     The scan of a CloudFormation stack uses this file, so its changes are not recorded again. A cdkd stack
     uses the file in its state bucket, so the changes of this one are recorded here.

@@ -13,7 +13,7 @@ from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.edits import AuthorState, Edit
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.findings.model import EVENT_HISTORY_LAG, TrackedFinding
 from driftwarden.findings.revisions import MAX_DEFERRAL
 
 _HOURLY_INTERVAL: Final = timedelta(minutes=75)
@@ -21,7 +21,7 @@ _HOURLY_INTERVAL: Final = timedelta(minutes=75)
 
 
 def can_wait_for_author(edit: Edit, before: FindingHistory, evidence: ScanEvidence) -> bool:
-    """Return whether the author is pending, and the next scan is soon enough to decide.
+    """Return whether a late record can change the author, and the next scan is soon enough to decide.
 
     The wait depends on the edit's age:
 
@@ -30,7 +30,7 @@ def can_wait_for_author(edit: Edit, before: FindingHistory, evidence: ScanEviden
     3. Otherwise: if scans are at least hourly.
     """
     author = edit.author
-    if author is None or author.state is not AuthorState.PENDING:
+    if author is None or author.confirmed_role or author.query is None:
         return False
 
     now = evidence.document.finished_at
@@ -43,3 +43,30 @@ def can_wait_for_author(edit: Edit, before: FindingHistory, evidence: ScanEviden
         # Only frequent scans may wait for several runs. Zero means that the interval is unknown.
         return timedelta() < next_scan_within < EVENT_HISTORY_LAG
     return next_scan_within <= _HOURLY_INTERVAL
+
+
+def is_record_late(edit: Edit, now: str) -> bool:
+    """Return whether no record explains an edit at a lookup, and it is too early to call that unknown."""
+    author = edit.author
+    if author is None or author.state is not AuthorState.PENDING:
+        return False
+    has_record = any(writer.certainty != "resource only" for writer in author.writers)
+    return not has_record and not has_elapsed(edit.seen_at, now, EVENT_HISTORY_LAG)
+
+
+def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:
+    """Return whether another scan is needed, because the sender or a rule waits for a finding's author."""
+    revisions = finding.revisions
+    latest = revisions.find_edit(revisions.number)
+    if finding.is_open and latest and latest.trusted_roles:
+        # A value whose author was confirmed after the rules were applied is hidden by the next scan.
+        is_recent = not has_elapsed(latest.seen_at, history.updated_at, MAX_DEFERRAL)
+        if latest.can_wait or (latest.is_trusted and is_recent):
+            return True
+
+    sent = history.sent.alerts.get(revisions.id)
+    for edit in revisions.edits:
+        is_needed = sent is None or edit.revision > sent.revision or edit.revision in sent.pending_revisions
+        if edit.can_wait and is_needed:
+            return True
+    return False

@@ -1,10 +1,7 @@
-"""Records the recent edits of each finding with their authors. `automation.py` decides what they mean.
+"""Records the recent revisions of each finding with their authors.
 
-A finding gets a numbered revision for each new value and each end. An edit is a revision in which someone set
-a value or undid it. Its author comes from CloudTrail event history, which lags by minutes. An author can
-therefore be pending, and each later scan looks it up again.
-
-The trusted roles of a value are those for which an ignore rule would hide it.
+An author comes from CloudTrail event history, which lags by minutes. It can therefore be pending, and each
+later scan looks it up again.
 """
 
 from __future__ import annotations
@@ -15,13 +12,14 @@ from typing import Any, Final, Protocol
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import Path, SeverityLevel
-from driftwarden.findings.author_wait import can_wait_for_author
+from driftwarden.findings.author_wait import can_wait_for_author, is_record_late
 from driftwarden.findings.digests import identify_value
 from driftwarden.findings.edits import Author, AuthorState, Edit
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.findings.revisions import add_value
+from driftwarden.findings.sent import IN_DIGEST
 
 MAX_EDITS: Final = 10
 _LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="the setting `attribution` is off")
@@ -65,6 +63,7 @@ class _AuthorTracker:
         self._document = evidence.document
         self._before = before
         self._evidence = evidence
+        self._known_revisions = {(f.revisions.id, f.revisions.number) for f in before.findings}
         self._reported = {self._document.get_key(finding): finding for finding in self._document.findings}
 
     def update_author_and_edits(self, finding: TrackedFinding) -> TrackedFinding:
@@ -78,7 +77,7 @@ class _AuthorTracker:
             if created:
                 edits.append(created)
 
-        kept = tuple(replace(edit, can_wait=self._can_wait(finding, edit)) for edit in edits[-MAX_EDITS:])
+        kept = tuple(self._update_wait(finding, edit) for edit in edits[-MAX_EDITS:])
         return replace(finding, revisions=replace(finding.revisions, edits=kept))
 
     def update_author(self, finding: TrackedFinding) -> TrackedFinding:
@@ -88,48 +87,67 @@ class _AuthorTracker:
             return finding
         author = self._event_history.find(reported)
         known = finding.attribution
-        if _has_lost_confirmed_role(known.author, author) and _may_have_been_quiet(finding):
-            # A late record shows another writer. The value may have had no alert because of the earlier role,
-            # so it gets a new revision, which is judged again.
+        if _may_have_been_quiet(finding) and self._has_late_writer(finding, author):
+            # The value gets a new revision, which is judged again.
             finding = add_value(finding, finding)
         corrections = known.author_corrections
         if known.who and author.who and known.who.summary != author.who.summary:
             corrections += 1
         return replace(finding, attribution=replace(known, author=author, author_corrections=corrections))
 
+    def _has_late_writer(self, finding: TrackedFinding, author: Author) -> bool:
+        """Return whether a late record has withdrawn a confirmation, or added to a digest's author."""
+        earlier = finding.attribution.author
+        if _has_lost_confirmed_role(earlier, author):
+            return True
+        sent = self._before.sent.alerts.get(finding.revisions.id)
+        if sent is None or sent.grouping != IN_DIGEST or sent.revision != finding.revisions.number:
+            return False
+        keys = {writer.key for writer in author.identities}
+        if earlier:
+            keys -= {writer.key for writer in earlier.identities}
+        return bool(keys)
+
     def _needs_author(self, finding: TrackedFinding, reported: Finding) -> bool:
         """Return whether a rule or an alert can use the author. A step of a running deploy has no alert."""
-        if reported.trusted_roles:
+        if reported.rule_roles:
             return True
         is_critical = reported.severity.highest_level is SeverityLevel.CRITICAL
         return finding.is_open and (is_critical or not self._document.during_deployment)
 
-    def _can_wait(self, finding: TrackedFinding, edit: Edit) -> bool:
-        """Return whether an edit can wait for its author. A deletion or a critical edit alerts at once."""
-        if finding.kind is Kind.DELETED or edit.level is SeverityLevel.CRITICAL:
-            return False
-        return can_wait_for_author(edit, self._before, self._evidence)
+    def _update_wait(self, finding: TrackedFinding, edit: Edit) -> Edit:
+        """Set `is_pending` and `can_wait`. A deletion or a critical edit does not wait."""
+        is_urgent = finding.kind is Kind.DELETED or edit.level is SeverityLevel.CRITICAL
+        can_wait = not is_urgent and can_wait_for_author(edit, self._before, self._evidence)
+        is_pending = can_wait or is_record_late(edit, self._document.finished_at)
+        if self._event_history is None or self._document.destroyed:
+            is_pending = edit.is_pending  # Only a lookup can show that the author is unknown.
+        return replace(edit, can_wait=can_wait, is_pending=is_pending)
 
     def _create_edit(self, finding: TrackedFinding, earlier: list[Edit]) -> Edit | None:
-        """Return the edit of the last revision, unless it is an end such as a deploy or an acceptance."""
+        """Return the edit of the last revision, if that is the live value or an end that this scan found."""
         revisions = finding.revisions
         edit = Edit(revision=revisions.number, level=finding.level, seen_at=finding.timeline.since)
         if _has_value_of_last_revision(finding):
             return self._describe_live_value(finding, edit)
+        is_known = not revisions.number or (revisions.id, revisions.number) in self._known_revisions
+        if is_known or finding.is_open or revisions.current:
+            return None
 
-        is_undone = finding.state is FindingState.RESOLVED and revisions.current is None
-        if is_undone and earlier:
-            undone = earlier[-1]
-            return replace(edit, level=undone.level, author=self._find_undo_author(finding, undone))
-        return None
+        if earlier and earlier[-1].digest:
+            edit = replace(edit, level=earlier[-1].level)
+        if finding.state is not FindingState.RESOLVED or finding.closure.end_note:
+            return replace(edit, end=finding.state.value)
+        return replace(edit, author=self._find_undo_author(finding), rule_roles=finding.assessment.rule_roles)
 
-    def _find_undo_author(self, finding: TrackedFinding, undone: Edit) -> Author | None:
-        """Return who restored the expected value. That matters only if a tool may have made the edit."""
+    def _find_undo_author(self, finding: TrackedFinding) -> Author | None:
+        """Return who restored the expected value."""
         observation = finding.evidence.observation
-        if self._event_history and observation and undone.possible_role:
-            path = parse_path(finding.path)
-            return self._event_history.find_new(finding.logical_id, path, observation.expected)
-        return None
+        if self._event_history is None or observation is None or not finding.path:
+            return None
+        return self._event_history.find_new(
+            finding.logical_id, parse_path(finding.path), observation.expected
+        )
 
     def _refresh_edit(self, finding: TrackedFinding, edit: Edit) -> Edit:
         """Return a stored edit with what is now known about its author."""
@@ -150,14 +168,20 @@ class _AuthorTracker:
         """Return the edit of an open finding's value with what this scan knows. Rules can have changed."""
         edit = replace(edit, digest=finding.digest, author=finding.attribution.author)
         if reported := self._reported.get(finding.key):
-            edit = replace(edit, level=reported.severity.highest_level, trusted_roles=reported.trusted_roles)
-        if edit.trusted_roles and edit.author is None:
+            edit = replace(
+                edit,
+                level=reported.severity.highest_level,
+                trusted_roles=reported.trusted_roles,
+                rule_roles=reported.rule_roles,
+            )
+        if edit.rule_roles and edit.author is None:
             edit = replace(edit, author=_LOOKUP_DISABLED)
         return edit
 
     def _is_still_live(self, finding: TrackedFinding, edit: Edit) -> bool:
         """Return whether the scan still shows an edit of a closed finding: an undo, or a hidden value."""
-        if finding.is_open or edit is not finding.revisions.edits[-1]:
+        with_author = [item for item in finding.revisions.edits if not item.end]
+        if finding.is_open or edit is not with_author[-1]:
             return False
         if reported := self._reported.get(finding.key):
             return identify_value(reported) == edit.digest

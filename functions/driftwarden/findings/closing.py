@@ -80,6 +80,6 @@ def _needs_no_end_alert(finding: TrackedFinding, suppression: Suppression | None
     """Return whether a setting hides the finding, or a rule hides one that was never above low."""
     if suppression is None:
         return True
-    if any(edit.trusted_roles for edit in finding.revisions.edits):
+    if any(edit.rule_roles for edit in finding.revisions.edits):
         return False  # Someone else's value may still wait for its alert.
     return all(value.level is SeverityLevel.LOW for value in finding.revisions.values)

@@ -126,6 +126,11 @@ def _build_excerpts(finding: Finding) -> dict[str, str]:
     return excerpts | {"path": shorten_middle(format_path(path), MAX_EXCERPT_LENGTH)}
 
 
+def start_revisions(key: str, document: ScanReport) -> Revisions:
+    """Return the empty revisions of a finding that a scan adds to the history."""
+    return Revisions(id=digest_live_value([key, document.scan_id])[:12])
+
+
 def _create_finding(document: ScanReport, logical_id: str, path: str = "", **fields: Any) -> TrackedFinding:
     now = document.finished_at
     key = compute_finding_key(document.stack_id, logical_id, path)
@@ -135,6 +140,6 @@ def _create_finding(document: ScanReport, logical_id: str, path: str = "", **fie
         path=path,
         state=FindingState.NEW,
         timeline=Timeline(first_seen=now, last_seen=now, since=now, scan_id=document.scan_id),
-        revisions=Revisions(id=digest_live_value([key, document.scan_id])[:12]),
+        revisions=start_revisions(key, document),
         **fields,
     )

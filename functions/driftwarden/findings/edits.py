@@ -158,30 +158,36 @@ class Author:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Edit:
-    """The revision of a finding in which it got a value, or in which someone undid that.
+    """One revision of a finding: a value, an undo, or another end.
 
     Attributes:
-        digest: See `TrackedFinding`. Empty for an undo.
+        digest: See `TrackedFinding`. Empty for an end.
+        end: The `FindingState` of an end other than an undo, such as `overwritten`. It has no author.
         level: The finding's severity. An override cannot lower it here.
         author: None if it was not looked up.
         trusted_roles: The roles for which an ignore rule would hide the value.
-        can_wait: The author is pending, and the next scan is soon enough for the alert to wait.
+        rule_roles: The roles of all `by` rules that cover the path.
+        is_pending: The edit cannot be judged by its author yet, because event history is late.
+        can_wait: It is pending, and the next scan is soon enough for the alert to wait.
     """
 
     revision: int
     digest: str = ""
+    end: str = ""
     level: SeverityLevel
     seen_at: Timestamp
     author: Annotated[Author, Record()] | None = None
     trusted_roles: tuple[str, ...] = ()
+    rule_roles: tuple[str, ...] = ()
+    is_pending: bool = False
     can_wait: bool = False
     key_fields: ClassVar[tuple[str, ...]] = ("revision",)
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     @property
     def is_undo(self) -> bool:
-        """Whether the expected value was restored."""
-        return not self.digest
+        """Whether someone restored the expected value, without a deploy or a revert."""
+        return not self.digest and not self.end
 
     @property
     def confirmed_role(self) -> str:
@@ -191,8 +197,11 @@ class Edit:
         return self.author.confirmed_role
 
     @property
-    def possible_role(self) -> str:
-        """The confirmed author, or the only role that can still be confirmed. "" for a critical edit."""
-        if self.author is None or self.level is SeverityLevel.CRITICAL:
-            return ""
-        return self.author.role
+    def is_trusted(self) -> bool:
+        """Whether a `by` rule hides the value."""
+        return self.confirmed_role in self.trusted_roles
+
+    @property
+    def breaks_rule(self) -> bool:
+        """Whether a `by` rule covers the path, but its role is not the confirmed author."""
+        return bool(self.rule_roles) and self.confirmed_role not in self.rule_roles

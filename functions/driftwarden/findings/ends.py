@@ -51,7 +51,7 @@ def _find_hidden_end(evidence: ScanEvidence, finding: TrackedFinding) -> Finding
     """Return the end of a finding at whose path an acceptance or a rule now hides the value."""
     if finding.is_open:
         role = _find_ignored_overwriter(evidence, finding)
-        if role:
+        if role and not _replaces_own_value(finding, role):
             return FindingEnd(FindingState.OVERWRITTEN, f"role {role} replaced it with an ignored value")
 
     suppressions = _find_suppressions(evidence, finding)
@@ -152,6 +152,16 @@ def _find_ignored_overwriter(evidence: ScanEvidence, finding: TrackedFinding) ->
     return ""
 
 
+def _replaces_own_value(finding: TrackedFinding, role: str) -> bool:
+    """Return whether the role also wrote the last value before its rule existed."""
+    for edit in reversed(finding.revisions.edits):
+        if not edit.trusted_roles:
+            return bool(edit.digest) and edit.author is not None and edit.author.role == role
+        if not (edit.can_wait or edit.is_trusted):
+            return False
+    return False
+
+
 def _is_unconfirmed_replacement(finding: TrackedFinding) -> bool:
     """Return whether a value replaced another, and is open only because a rule awaits its author.
 
@@ -162,6 +172,6 @@ def _is_unconfirmed_replacement(finding: TrackedFinding) -> bool:
     revisions = finding.revisions
     last = revisions.find_edit(revisions.number)
     previous = revisions.find_edit(revisions.number - 1)
-    if last is None or previous is None or previous.is_undo:
+    if last is None or previous is None or not previous.digest:
         return False
     return last.can_wait and bool(last.trusted_roles) and previous.digest != last.digest

@@ -86,12 +86,13 @@ def _withdraw_unsent_end(finding: TrackedFinding, source: FindingHistory) -> Tra
     if sent and sent.revision >= revisions.number:
         return finding
     last = revisions.values[-1]
+    edits = tuple(edit for edit in revisions.edits if edit.revision <= last.revision)
     return replace(
         finding,
         state=FindingState.UNKNOWN,
         timeline=replace(finding.timeline, since=last.seen_at),
         closure=Closure(),
-        revisions=replace(revisions, number=last.revision, is_end_unchecked=False),
+        revisions=replace(revisions, number=last.revision, edits=edits, is_end_unchecked=False),
     )
 
 

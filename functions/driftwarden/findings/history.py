@@ -149,10 +149,12 @@ class FindingHistory(FactRecord, StackFieldsMixin):
         if finding.is_open:
             return True
 
-        if values := finding.revisions.values:
-            sent = self.sent.alerts.get(finding.revisions.id)
-            if sent is None or sent.is_open or sent.revision < values[-1].revision:
-                return True
+        revisions = finding.revisions
+        numbers = [value.revision for value in revisions.values]
+        numbers += [edit.revision for edit in revisions.edits if edit.is_undo and edit.rule_roles]
+        sent = self.sent.alerts.get(revisions.id)
+        if numbers and (sent is None or sent.is_open or sent.revision < max(numbers)):
+            return True
 
         # Once a sink has received the end, its fingerprint is the finding's state.
         fingerprints = {sink[finding.key] for sink in self.sent.sinks.values() if finding.key in sink}

@@ -5,11 +5,13 @@ compared, its state becomes unknown, never resolved. `transitions.py` has the ru
 """
 
 from collections.abc import Collection, Iterable
+from dataclasses import replace
 from typing import Final
 
 from driftwarden.findings.authors import AuthorSource, track_authors
 from driftwarden.findings.closing import close_finding
 from driftwarden.findings.coverage import track_coverage
+from driftwarden.findings.edits import Edit
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.failed_stacks import track_failure
 from driftwarden.findings.handover import receive_findings
@@ -29,7 +31,7 @@ from driftwarden.findings.revisions import (
 from driftwarden.findings.rules import track_rules
 from driftwarden.findings.scan_times import record_scan
 from driftwarden.findings.schedule import track_schedule
-from driftwarden.findings.suppressed import list_suppressed
+from driftwarden.findings.suppressed import add_hidden_undos, list_suppressed
 from driftwarden.findings.transitions import update_findings
 from driftwarden.findings.withheld import track_withheld_reads
 
@@ -49,8 +51,9 @@ def apply_scan(
     before = receive_findings(before, evidence.inputs.handovers)
     before = move_findings(before, document)
 
-    findings = _sort_and_limit(update_findings(before, evidence), before)
     suppressed = list_suppressed(before, evidence)[:MAX_TRACKED_FINDINGS]
+    findings = add_hidden_undos(update_findings(before, evidence), before, evidence)
+    findings = _sort_and_limit(findings, before)
     after = before.model_copy(update={"findings": findings, "suppressed": suppressed})
     after = record_scan(after, document)
 
@@ -103,7 +106,16 @@ def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]]
     findings = []
     for finding in history.findings:
         if finding.is_open and (finding.logical_id, finding.path) in verified:
-            findings.append(close_finding(add_end(finding), FindingState.REVERTED, now))
+            findings.append(_close_reverted(finding, now))
         else:
             findings.append(finding)
     return history.model_copy(update={"findings": findings})
+
+
+def _close_reverted(finding: TrackedFinding, now: str) -> TrackedFinding:
+    """The edit is added here, because the next scan may find the value back."""
+    state = FindingState.REVERTED
+    finding = close_finding(add_end(finding), state, now)
+    revisions = finding.revisions
+    edit = Edit(revision=revisions.number, end=state.value, level=finding.level, seen_at=now)
+    return replace(finding, revisions=replace(revisions, edits=(*revisions.edits, edit)))

@@ -113,7 +113,7 @@ class Revisions:
         id: Names the finding in `SentRecord`. It stays when the finding gets another key.
         number: Increases when the finding opens, changes its value, becomes more severe or ends.
         values: The last confirmed value, after the earlier ones that were more severe than all later ones.
-        edits: The last revisions in which someone set or undid a value, oldest first.
+        edits: The last revisions, oldest first.
         pending_since: When a scan first saw a change that a running deployment may explain.
         is_end_unchecked: The last scan could not confirm that the closed finding is still absent.
     """
@@ -135,7 +135,7 @@ class Revisions:
         return None
 
     def find_edit(self, revision: int) -> Edit | None:
-        """Return the edit of a revision, unless it is old or has another cause, such as a deploy."""
+        """Return the edit of a revision, unless it is too old."""
         return next((edit for edit in self.edits if edit.revision == revision), None)
 
 

@@ -41,15 +41,14 @@ def confirm_value(finding: TrackedFinding, document: ScanReport) -> TrackedFindi
     return add_value(finding, finding)
 
 
-def track_rating(previous: TrackedFinding, finding: TrackedFinding, now: str) -> TrackedFinding:
+def track_rating(previous: TrackedFinding, finding: TrackedFinding) -> TrackedFinding:
     """Return a reported finding with the revisions that a new rating of its unchanged value needs."""
     current = previous.revisions.current
     if current is None or current.digest != finding.digest or previous.level is finding.level:
         return finding
     if previous.assessment.release != finding.assessment.release and current.level is previous.level:
-        # Nothing happened in AWS if only the rules of a new release rate the value differently. The
-        # reminder interval restarts, because the shorter one of a higher level may have passed already.
-        return restate_value(finding, level=finding.level, seen_at=now)
+        # Nothing happened in AWS if only the rules of a new release rate the value differently.
+        return restate_value(finding, level=finding.level)
     if finding.level is current.level is SeverityLevel.CRITICAL:
         # It is critical again, for example because the template no longer grants the same access.
         return add_value(finding, finding)

@@ -17,6 +17,7 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.rules.alert_settings import AlertSettingsMixin
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
 from driftwarden.findings.evidence import ScanEvidence
@@ -29,7 +30,7 @@ IGNORE_EFFECT: Final = "ignore changes"
 _DIGEST_LENGTH: Final = 32
 
 
-class RuleRecord(FactRecord):
+class RuleRecord(FactRecord, AlertSettingsMixin):
     """The last known rules of one rule file, and the changes that subscribers have not received.
 
     Attributes:
@@ -39,7 +40,6 @@ class RuleRecord(FactRecord):
         inherited: Ids of the rules that the file had when the record was created, and that no scan announced.
         seen: The `digest_rule` of each rule that the record has had.
         exclusions: The exclusions that a fleet has announced and not seen expire, with redacted reasons.
-        reminder_seconds: The reminder intervals that the file sets.
         invalid_etag: The ETag of the file while it is invalid.
     """
 
@@ -50,7 +50,6 @@ class RuleRecord(FactRecord):
     inherited: list[str] = Field(default=[])
     seen: list[str] = Field(default=[])
     exclusions: list[Exclusion] = Field(default=[])
-    reminder_seconds: dict[SeverityLevel, int] = Field(default={})
     invalid_etag: str = ""
 
     @classmethod

@@ -17,11 +17,11 @@ from typing import Final
 from driftwarden.aws.error_codes import THROTTLING_CODES
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.findings.automation import awaits_author
+from driftwarden.findings.author_wait import awaits_author
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
-from driftwarden.findings.switching import is_switching
+from driftwarden.findings.sent import IN_DIGEST
 from driftwarden.reports.document import ScanReport
 
 FULL_SCAN_INTERVAL: Final = timedelta(days=1)
@@ -106,7 +106,7 @@ def _may_have_missed_edit(before: FindingHistory, document: ScanReport) -> bool:
 
 
 def _needs_scan(history: FindingHistory, finding: TrackedFinding) -> bool:
-    if _needs_confirmation(history, finding) or _needs_author_lookup(history, finding):
+    if _needs_confirmation(history, finding) or awaits_author(history, finding):
         return True
     if finding.is_open and finding.is_scan_health:
         # An incomplete scan is retried once. A denied read would otherwise cost a scan in every run.
@@ -127,26 +127,24 @@ def _needs_confirmation(history: FindingHistory, finding: TrackedFinding) -> boo
     return was_partial and finding.revisions.is_end_unchecked and history.is_open_or_unsent(finding)
 
 
-def _needs_author_lookup(history: FindingHistory, finding: TrackedFinding) -> bool:
-    """Return whether an alert waits for an author, or only time keeps a role from being confirmed."""
-    has_candidate = any(edit.can_wait and edit.possible_role for edit in finding.revisions.edits)
-    return has_candidate or awaits_author(history, finding)
-
-
 def _has_news(before: FindingHistory, after: FindingHistory) -> bool:
-    """Return whether an author was awaited, or a finding opened, changed or closed without only switching.
-
-    A finding is switching if it keeps returning to values that were already announced.
-    """
+    """Return whether an author was awaited, or a finding opened, changed or closed and may alert."""
     if any(awaits_author(before, finding) for finding in before.findings):
         return True
     known = {(f.key, f.digest, f.is_open) for f in before.findings}
     for finding in after.findings:
-        if not finding.is_scan_health and (finding.key, finding.digest, finding.is_open) not in known:
-            sent = after.sent.alerts.get(finding.revisions.id)
-            if sent is None or not is_switching(sent.announced):
-                return True
+        has_changed = (finding.key, finding.digest, finding.is_open) not in known
+        if has_changed and not finding.is_scan_health and not _is_anonymous_repeat(after, finding):
+            return True
     return False
+
+
+def _is_anonymous_repeat(history: FindingHistory, finding: TrackedFinding) -> bool:
+    """Return whether a change has no writer to tell it from the last one, which went to the digest."""
+    sent = history.sent.alerts.get(finding.revisions.id)
+    author = finding.attribution.author
+    has_writer = author is not None and bool(author.writers)
+    return sent is not None and sent.grouping == IN_DIGEST and not has_writer
 
 
 def _get_day_number(history: FindingHistory, timestamp: str) -> float:

@@ -1,7 +1,7 @@
-"""What subscribers and sinks have received. Only `notifications` writes it, and no finding depends on it."""
+"""What subscribers and sinks have received. Only `notifications` writes it."""
 
 from dataclasses import dataclass, field, replace
-from typing import Annotated, Any, ClassVar, Literal, Self
+from typing import Annotated, Any, ClassVar, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -10,6 +10,9 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.reports.records import Record
 
+IN_DIGEST: Final = "digest"
+"""The `SentAlert.grouping` of a change that was queued for the digest."""
+_REMOVED_FIELDS: Final = frozenset({"chatRetries", "chatOnly", "counts", "metadataCauses"})
 _ReminderTimes = dict[Annotated[str, Field(pattern=r"^\d{1,12}$")], Timestamp]
 
 
@@ -21,8 +24,8 @@ class SentAlert:
         revision: The revision that it described.
         level: The severity; None for an end or a notice. Use `is_open` to tell.
         digest: See `TrackedFinding`.
-        tool_role: The role that this or an earlier alert about the finding called automation.
-        announced: The digests of the values in recent alerts, while none of them had an author.
+        is_digest_only: The finding has had no alert since it last opened.
+        pending_revisions: Those that had an alert while their author was pending.
         grouping: Why it had no message of its own, such as `cause` or `inventory`; or "".
         incident: The name of the incident that a page opened. A page of release 0.5.0 has none.
     """
@@ -31,8 +34,8 @@ class SentAlert:
     at: Timestamp
     level: SeverityLevel | None = None
     digest: str = ""
-    tool_role: str = ""
-    announced: tuple[str, ...] = ()
+    is_digest_only: bool = False
+    pending_revisions: tuple[int, ...] = ()
     grouping: str = ""
     incident: str = ""
     key_fields: ClassVar[tuple[str, ...]] = ()
@@ -43,6 +46,11 @@ class SentAlert:
         """Whether it said that the finding or problem is open."""
         return self.level is not None
 
+    @property
+    def awaits_end(self) -> bool:
+        """Whether the finding is open, and has had an alert since it opened."""
+        return self.is_open and not self.is_digest_only
+
     def as_ended(self) -> Self:
         """Return the alert as one that needs no reminder, and no message about an end."""
         return replace(self, level=None)
@@ -50,21 +58,6 @@ class SentAlert:
     def is_open_at_least(self, level: SeverityLevel) -> bool:
         """Return whether it said that the finding is open, with this severity or a higher one."""
         return self.level is not None and self.level.is_at_least(level)
-
-
-class ReminderCounts(ExtensibleModel):
-    """What an owner's next weekly reminder only counts.
-
-    Attributes:
-        deleted: Short-lived stacks.
-        ended: Metadata findings.
-        automation: Changes and ends that tools caused, by `Update.tool_edit_label`.
-    """
-
-    since: Timestamp
-    deleted: int = 0
-    ended: int = 0
-    automation: dict[str, int] = Field(default={})
 
 
 class IncidentMember(ExtensibleModel):
@@ -112,9 +105,8 @@ class SentRecord(ExtensibleModel):
         sinks: Fingerprint of the last delivered update, by sink name and finding key.
         reminders: The time of the last reminder, by owner and by reminder interval in seconds.
         chat_reminders: The same for chat, for the owners whose last reminder failed on either route.
-        counts: By owner.
+        known_authors: When each author last edited, by scope (see `notifications/known_authors.py`).
         recent_causes: When each cause was last sent, for a few minutes.
-        metadata_causes: When each metadata-only cause that an owner knows was last seen.
         notice_times: When the messages of the last hour with notices about no stack were sent.
         claimed_at: When a sender began to deliver. Other senders then leave the record to it.
     """
@@ -126,16 +118,15 @@ class SentRecord(ExtensibleModel):
     sinks: dict[str, dict[str, str]] = Field(default={})
     reminders: dict[str, _ReminderTimes] = Field(default={})
     chat_reminders: dict[str, _ReminderTimes] = Field(default={})
-    counts: dict[str, ReminderCounts] = Field(default={})
+    known_authors: dict[str, dict[str, Timestamp]] = Field(default={})
     recent_causes: dict[str, Timestamp] = Field(default={})
-    metadata_causes: dict[str, Timestamp] = Field(default={})
     notice_times: list[Timestamp] = Field(default=[])
     claimed_at: Timestamp | Literal[""] = ""
 
     @model_validator(mode="before")
     @classmethod
-    def _drop_retry_lists(cls, content: Any) -> Any:
-        """Release 0.5.0 stored whole chat messages. As unknown fields, they would be kept for ever."""
+    def _drop_removed_fields(cls, content: Any) -> Any:
+        """As unknown fields, those of earlier releases would be kept for ever."""
         if not isinstance(content, dict):
             return content
-        return {name: value for name, value in content.items() if name not in ("chatRetries", "chatOnly")}
+        return {name: value for name, value in content.items() if name not in _REMOVED_FIELDS}

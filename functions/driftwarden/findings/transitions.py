@@ -59,7 +59,7 @@ def _update_reported(
     for found in _iter_reported(document, previous):
         finding = start_attribution(found, before)
         if finding.key in previous:
-            finding = _update_present(previous[finding.key], finding, document.finished_at)
+            finding = _update_present(previous[finding.key], finding)
         if is_first_scan:
             finding = change_timeline(finding, is_initial=True)
         reported[finding.key] = finding
@@ -91,7 +91,7 @@ def start_attribution(finding: TrackedFinding, before: FindingHistory) -> Tracke
     return replace(finding, attribution=Attribution(edited_after=before.get_read_time(finding.logical_id)))
 
 
-def _update_present(previous: TrackedFinding, found: TrackedFinding, now: str) -> TrackedFinding:
+def _update_present(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
     """Continue a stored finding with what the scan has found. One that was closed is new again."""
     revisions = previous.revisions
     if not revisions.id:  # Its revisions went to another key (see `moves.py`).
@@ -100,7 +100,7 @@ def _update_present(previous: TrackedFinding, found: TrackedFinding, now: str) -
     finding = replace(found, timeline=timeline, revisions=revisions, unknown_fields=previous.unknown_fields)
     if previous.is_open:
         finding = _continue_open(previous, keep_evidence(finding, previous))
-    return track_rating(previous, finding, now)
+    return track_rating(previous, finding)
 
 
 def _continue_open(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:

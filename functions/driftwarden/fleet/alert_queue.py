@@ -14,11 +14,13 @@ class AlertRequest(LenientModel):
 
     Attributes:
         stacks: As `build_stack_path` formats them. The stacks that already wait are considered too.
+        manual_stacks: Those of them whose scan a person started.
         has_rule_changes: The record of a rule file has notices.
     """
 
     fleet: str
     stacks: list[str] = Field(default=[])
+    manual_stacks: list[str] = Field(default=[])
     has_rule_changes: bool = False
 
 

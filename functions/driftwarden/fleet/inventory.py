@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from datetime import timedelta
 from itertools import zip_longest
 from typing import Any, Final, Literal, TypeVar
 
@@ -11,7 +10,8 @@ from pydantic import Field
 
 from driftwarden.core.grouping import group_by
 from driftwarden.core.json_model import Timestamp
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.rules.alert_settings import AlertSettingsMixin
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
@@ -103,7 +103,7 @@ class MemberAccounts(ExtensibleModel):
         return self.roles.get(parent, [])
 
 
-class StackInventory(VersionedModel):
+class StackInventory(VersionedModel, AlertSettingsMixin):
     """The stacks of a fleet. Known stacks are retained while their source is unreadable.
 
     Attributes:
@@ -112,7 +112,7 @@ class StackInventory(VersionedModel):
         marks: What event history has shown, for each account and region.
         global_regions: The regions that log the global services of each account's stacks.
         exclusions: Those that the last run applied.
-        reminder_seconds: The reminder intervals that the rule file set then.
+        alert_settings: Those that the rule file set then.
         excluded: The members that they took out. One is reported as removed only when its exclusion ends.
         listed_at: When the last run discovered the stacks; empty before the first run.
         selection: The fleet's `source`, `include` and `regions` in that run.
@@ -128,15 +128,9 @@ class StackInventory(VersionedModel):
     marks: list[RegionMarks] = Field(default=[])
     global_regions: dict[str, list[str]] = Field(default={})
     exclusions: list[Exclusion] = Field(default=[])
-    reminder_seconds: dict[SeverityLevel, int] = Field(default={})
     excluded: list[FleetMember] = Field(default=[])
     listed_at: Timestamp | Literal[""] = ""
     selection: dict[str, Any] = Field(default={})
-
-    @property
-    def reminders(self) -> dict[SeverityLevel, timedelta]:
-        """`reminder_seconds` as intervals."""
-        return {level: timedelta(seconds=seconds) for level, seconds in self.reminder_seconds.items()}
 
 
 def build_scan_request(fleet: str, stack: StackId) -> dict[str, Any]:

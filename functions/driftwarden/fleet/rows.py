@@ -63,7 +63,7 @@ def build_row(history: FindingHistory) -> StackRow:
 
 
 def _find_oldest_alerts(updates: Iterable[Update]) -> dict[str, str]:
-    """Return the time of the oldest alert for each reminder period: a severity, or `weekly`."""
+    """Return the time of the oldest alert for each reminder period."""
     alerts = [
         (update.reminder_period, update.alert_record.at) for update in updates if update.reminder_period
     ]

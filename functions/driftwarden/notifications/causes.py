@@ -14,21 +14,23 @@ from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.facts import Problem
 from driftwarden.findings.model import SCAN_FAILURE_ID, SUPPRESSED_STATES, ConfirmedValue, TrackedFinding
 from driftwarden.findings.sent import SentAlert
+from driftwarden.notifications.changes import FindingChanges
 from driftwarden.reports.document import Notice
 
 ENDED_PROBLEM: Final = "ended"
 """The `Cause.rule` of a problem that has ended."""
+DAILY: Final = "daily"
+"""The `Update.reminder_period` of lost watch and of a failed scan."""
 WEEKLY: Final = "weekly"
-"""The `Update.reminder_period` of what is known and unlikely to be fixed soon."""
-_METADATA_RULE: Final = "C-TEXT"
+"""The `Update.reminder_period` of a gap or another problem."""
 
 Change: TypeAlias = Literal[
-    "new", "changed", "raised", "ended", "transient", "destroyed", "notice", "unchanged"
+    "new", "changed", "raised", "ended", "transient", "destroyed", "notice", "attributed", "unchanged"
 ]
 """How a fact differs from its last alert.
 
 A `transient` value was gone before it was sent. A `destroyed` finding is still open, but its stack is gone.
-An `unchanged` one appears only in reminders.
+An `attributed` one had its alert before its author was final. An `unchanged` fact appears only in reminders.
 """
 
 
@@ -45,8 +47,7 @@ class Hold(StrEnum):
 
     DEPLOY = "a deploy of this stack may explain the change; that wait lasts up to an hour"
     OTHER_DEPLOY = "a deploy of another stack may explain the change; that wait lasts up to an hour"
-    AUTHOR = "CloudTrail may still show that a known tool made the change; that wait lasts up to an hour"
-    SWITCHING = "it keeps switching between announced values; a value that lasts three days is sent"
+    AUTHOR = "CloudTrail may still show that a known author made the change; that wait lasts up to an hour"
     UNCHECKED = "the last scan could not confirm the end"
     UNSAVED = "the end could not be stored"
     SAME_CAUSE = "the same cause was just sent; more of it waits for up to five minutes"
@@ -59,14 +60,8 @@ class Silence(StrEnum):
 
     OTHER_ALERT = "cause"
     """Another alert announces it, such as that about a new rule."""
-    TOOL_EDIT = "automation"
-    """The weekly reminder counts it."""
-    SHORT_LIVED_STACK = "deleted"
-    """The weekly reminder counts the stack's deletion."""
     ACCOUNT_PROBLEM = "account"
     """One problem stands for all stacks whose role cannot be assumed."""
-    KNOWN_METADATA = "reminder"
-    """Its owner already had an alert about the same change of a tag or description."""
 
 
 class Cause(NamedTuple):
@@ -82,7 +77,6 @@ class Cause(NamedTuple):
             - for a problem that has ended, `ENDED_PROBLEM`;
             - for an open problem or a plain notice, "".
         is_over: It has ended, and subscribers knew of it. Its level then rates no message.
-        is_metadata: Only a tag or a description differs.
     """
 
     level: SeverityLevel
@@ -90,7 +84,6 @@ class Cause(NamedTuple):
     topic: str
     rule: str = ""
     is_over: bool = False
-    is_metadata: bool = False
 
     @property
     def rank(self) -> tuple[bool, int]:
@@ -125,9 +118,9 @@ class Update:
         item: The problem or notice, or the value of a `transient` finding.
         hold: Why its own facts keep it from being sent.
         needs_no_message: Another alert announces it, such as that about a new rule. It is only recorded.
-        tool_edit_label: If the weekly reminder only counts it: the tool's role, and what it changed.
+        changes: The revisions that it stands for. None if it is always sent at once.
         notes: Sentences about the authors of the finding's unsent edits.
-        reminder_period: Which reminder has it: a severity, or `weekly` at any severity. "" if none does.
+        reminder_period: `DAILY` or `WEEKLY`; "" if only `every_scan` repeats it.
         value_id: Identifies the value that a page is about.
         exit_status: The combined status of its stack's open findings.
     """
@@ -142,7 +135,7 @@ class Update:
     route: Route = Route.TOPIC
     hold: Hold | None = None
     needs_no_message: bool = False
-    tool_edit_label: str = ""
+    changes: FindingChanges | None = None
     notes: tuple[str, ...] = ()
     reminder_period: str = ""
     is_from_first_scan: bool = False
@@ -194,15 +187,7 @@ def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
     else:
         topic = format_topic(finding.type, finding.path)
 
-    # The end of an acceptance or a rule is news of its own.
-    is_reopened = finding.timeline.was_suppressed and finding.is_open
-    is_routine = is_metadata(finding.assessment.rule, finding.level) and not is_reopened
-    return _share(Cause(finding.level, kind, topic, rule, is_over, is_routine))
-
-
-def is_metadata(rule: str, level: SeverityLevel) -> bool:
-    """Return whether a finding is about a tag or a description, and no override has raised it."""
-    return rule == _METADATA_RULE and level is SeverityLevel.LOW
+    return _share(Cause(finding.level, kind, topic, rule, is_over))
 
 
 @lru_cache(maxsize=1024)

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TypeVar
 
+from driftwarden.core.model import StackId
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.sent import Incident
@@ -19,13 +20,15 @@ from driftwarden.findings.store import StoredRecord
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.context import SenderContext
+from driftwarden.notifications.deferral import queue_updates
 from driftwarden.notifications.incidents import build_incident
 from driftwarden.notifications.outcome import DeliveryOutcome, ErrorLog
-from driftwarden.notifications.policy import decide
+from driftwarden.notifications.policy import Decision, decide
 from driftwarden.notifications.publisher import Publisher
 from driftwarden.notifications.saving import DeliverySaver
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
+from driftwarden.reports.storage.s3 import ReportBucket
 
 R = TypeVar("R", bound=FactRecord)
 
@@ -80,6 +83,8 @@ def deliver(
         unsaved_incidents[name] = unsaved_incidents[name].merge(published.received_incidents[name])
     ended_members = publisher.close_incidents(decision.ended_members, opened_incidents)
 
+    decision, unqueued_stacks = _queue_deferred(stored.bucket, decision, errors)
+
     saver = DeliverySaver(stored, decision, published, errors)
     unsaved_stacks = saver.save_histories(context, unsaved_incidents)
     saved = saver.save_sender_record(opened_incidents, ended_members, now)
@@ -87,13 +92,26 @@ def deliver(
         sender_record=saved,
         sent=published.messages,
         held=decision.held,
-        unsent=saver.list_unpublished_stacks() | unsaved_stacks,
+        unsent=saver.list_unpublished_stacks() | unqueued_stacks | unsaved_stacks,
         unsaved_incidents=unsaved_incidents,
         errors=errors.errors,
         failures=errors.failures,
         has_failed=errors.has_failed,
         lacks_subscriber=errors.lacks_subscriber,
     )
+
+
+def _queue_deferred(
+    bucket: ReportBucket, decision: Decision, errors: ErrorLog
+) -> tuple[Decision, set[StackId]]:
+    """Queue the updates for the digest. If that fails, return them as held, with their stacks."""
+    try:
+        queue_updates(bucket, decision.deferred)
+    except Exception as error:
+        errors.add_publish_error(error)
+        stacks = {update.stack for update in decision.deferred if update.stack}
+        return replace(decision, deferred=[], held=[*decision.held, *decision.deferred]), stacks
+    return decision, set()
 
 
 def _save_incidents(

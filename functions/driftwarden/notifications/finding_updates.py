@@ -9,46 +9,46 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from functools import cached_property
 
-from driftwarden.findings.automation import EditReview, Verdict
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.findings.sent import SentAlert
 from driftwarden.notifications.causes import (
+    DAILY,
     WEEKLY,
     Hold,
     Update,
     get_cause,
 )
+from driftwarden.notifications.changes import ChangeReader
 from driftwarden.notifications.update_builder import UpdateBuilder, find_hold, is_live
 
 
 class FindingComparison:
     """A finding, and the last alert about it that the builder's route has received."""
 
-    def __init__(self, builder: UpdateBuilder, finding: TrackedFinding) -> None:
+    def __init__(self, builder: UpdateBuilder, history: FindingHistory, finding: TrackedFinding) -> None:
         self._builder = builder
         self._finding = finding
         self._last_alert = builder.last_alerts.get(finding.revisions.id)
         self._was_open = self._last_alert is not None and self._last_alert.is_open
         self._unsent_value = _find_unsent_value(finding, self._last_alert)
+        self._is_destroyed = bool(history.destroyed_at)
+        self._changes = ChangeReader(history, finding, self._last_alert, builder.now)
 
     def list_updates(self) -> list[Update]:
-        """List the finding's news, and its entry for reminders if no news about its value is due."""
-        finding = self._finding
-        if finding.is_open:
-            past = [self._apply_authors(update) for update in self._iter_past_value()]
-            updates = [*past, *self._iter_open()]
+        """List the finding's news, and an `unchanged` update if no news about its value is due."""
+        if not self._finding.is_open:
+            updates = list(self._iter_closed())
+        elif self._is_destroyed:
+            return self._list_updates_of_destroyed_stack()
         else:
-            updates = [self._apply_authors(update) for update in self._iter_closed()]
-        return [*updates, *self._iter_settled_edits(updates)]
+            updates = [*self._iter_past_value(), *self._iter_open()]
+        return [*self._iter_attributed(), *map(self._add_changes, updates)]
 
-    def list_updates_of_destroyed_stack(self) -> list[Update]:
-        """List the finding's last news. It is sent whoever made the edits."""
+    def _list_updates_of_destroyed_stack(self) -> list[Update]:
+        """List an open finding's last news. It is sent whoever made the edits."""
         finding = self._finding
-        if not finding.is_open:
-            return list(self._iter_closed())
-
         updates = list(self._iter_past_value())
         if self._was_open or self._unsent_value:
             closure = replace(finding.closure, remains_live=True)
@@ -79,7 +79,7 @@ class FindingComparison:
         last_alert = self._last_alert if self._was_open else None
         is_unannounced = last_alert is None and finding.revisions.current is not None
         if self._unsent_value or is_unannounced or finding.revisions.pending_since:
-            news = self._apply_authors(self._builder.describe_news(finding, last_alert))
+            news = self._builder.describe_news(finding, last_alert)
             yield news
             if news.is_due:
                 return
@@ -88,24 +88,12 @@ class FindingComparison:
 
     def _describe_unchanged(self, last_alert: SentAlert) -> Update:
         finding = self._finding
-        has_value_of_known_tool = self._review.has_value_of_known_tool
-        current = finding.revisions.current
-        if (
-            current
-            and last_alert.at < current.seen_at
-            and not self._unsent_value
-            and not has_value_of_known_tool
-        ):
-            # A new release has rated it again, so its reminder interval starts again.
-            last_alert = replace(last_alert, at=current.seen_at)
-
-        period: str = finding.level.value
-        if (
-            has_value_of_known_tool
-            or last_alert.grouping == "inventory"
-            or finding.logical_id == COVERAGE_GAP_ID
-        ):
+        if not finding.is_scan_health:
+            period = ""
+        elif last_alert.grouping == "inventory" or finding.logical_id == COVERAGE_GAP_ID:
             period = WEEKLY
+        else:
+            period = DAILY
         return self._builder.describe(
             finding, "unchanged", get_cause(finding), last_alert, reminder_period=period
         )
@@ -122,6 +110,10 @@ class FindingComparison:
         has_only_setting_changed = not (finding.revisions.values and finding.end_reason)
         if (self._was_open or self._unsent_value) and not has_only_setting_changed:
             yield self._describe_end()
+        elif self._changes.has_undo_under_rule:
+            # The team wanted the hidden value, so its loss keeps the finding's severity.
+            cause = get_cause(finding)._replace(is_over=False)
+            yield self._builder.describe(finding, "ended", cause, self._builder.build_end_record(finding))
 
     def _describe_end(self) -> Update:
         finding = self._finding
@@ -141,32 +133,28 @@ class FindingComparison:
             finding, "ended", get_cause(finding), alert_record, hold=hold, needs_no_message=needs_no_message
         )
 
-    @cached_property
-    def _review(self) -> EditReview:
-        return EditReview(self._finding, self._last_alert, self._builder.now)
-
-    def _apply_authors(self, update: Update) -> Update:
-        """Return an update that waits, needs no message or has notes, depending on who made its edits."""
-        review = self._review
-        update = replace(update, alert_record=review.complete_alert_record(update.alert_record))
-        if review.verdict is Verdict.NEWS:
-            return replace(update, notes=tuple(review.iter_notes()))
-        if update.hold:
+    def _add_changes(self, update: Update) -> Update:
+        """Return an update with what `timing.py` needs. A failed or incomplete scan has no author."""
+        if update.change == "unchanged" or self._finding.is_scan_health:
             return update
-        if review.verdict in (Verdict.IGNORED, Verdict.ROUTINE) or review.is_back_at_last_alert:
-            return _silence(update, self._finding, review.verdict)
-        if review.verdict is Verdict.SWITCH:
-            return replace(update, hold=Hold.SWITCHING)
-        return replace(update, hold=Hold.AUTHOR)
+        changes = self._changes
+        return replace(
+            update,
+            alert_record=replace(update.alert_record, pending_revisions=changes.list_still_pending()),
+            changes=changes.read_unsent(),
+            notes=tuple(changes.iter_notes()),
+        )
 
-    def _iter_settled_edits(self, updates: list[Update]) -> Iterator[Update]:
-        """If an update awaits its author, yield a silent one for each older edit that needs no alert."""
-        waiting = [update for update in updates if update.hold is Hold.AUTHOR]
-        if not waiting:
+    def _iter_attributed(self) -> Iterator[Update]:
+        """Yield an update if an author has become final since its alert, so that the sender learns it."""
+        sent = self._last_alert
+        pending = self._changes.list_still_pending()
+        if sent is None or pending == sent.pending_revisions:
             return
-        for alert_record, verdict in self._review.list_settled():
-            settled = replace(waiting[0], alert_record=alert_record, hold=None)
-            yield _silence(settled, self._finding, verdict)
+        finding = self._finding
+        alert_record = replace(sent, pending_revisions=pending)
+        changes = self._changes.read_attributed()
+        yield self._builder.describe(finding, "attributed", get_cause(finding), alert_record, changes=changes)
 
 
 def _find_unsent_value(finding: TrackedFinding, sent: SentAlert | None) -> ConfirmedValue | None:
@@ -190,12 +178,4 @@ def _was_replaced_by_ignored_value(finding: TrackedFinding, sent: SentAlert) -> 
     if finding.state is not FindingState.OVERWRITTEN or finding.revisions.number != sent.revision + 2:
         return False
     edit = finding.revisions.find_edit(sent.revision + 1)
-    return edit is not None and edit.confirmed_role in edit.trusted_roles
-
-
-def _silence(update: Update, finding: TrackedFinding, verdict: Verdict) -> Update:
-    """Return an update that is recorded without a message. The weekly reminder counts a routine one."""
-    if verdict is Verdict.ROUTINE and update.stack:
-        location = f"{finding.logical_id}:{finding.path} in {update.stack.name}"
-        return replace(update, tool_edit_label=f"Role {update.alert_record.tool_role} changed {location}")
-    return replace(update, needs_no_message=True)
+    return edit is not None and edit.is_trusted

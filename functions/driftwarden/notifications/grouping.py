@@ -14,7 +14,6 @@ from datetime import timedelta
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.grouping import group_by
-from driftwarden.findings.sent import ReminderCounts
 from driftwarden.notifications.causes import Route, Update
 
 MESSAGES_PER_ACCOUNT: Final = 10
@@ -33,7 +32,6 @@ class Message:
     Attributes:
         owner: Whose topic gets it; "" for the shared topic, and for the routes that all owners share.
         interval: If it reminds of open updates: the longest reminder interval that it covers.
-        counts: What a weekly reminder only counts.
         watched_stack_count: For an inventory, the size of the fleet, with `watched_account_count`.
         incident: The name of the incident that a page opens.
     """
@@ -43,7 +41,6 @@ class Message:
     grouping: Grouping
     updates: list[Update]
     interval: timedelta | None = None
-    counts: ReminderCounts | None = None
     watched_stack_count: int = 0
     watched_account_count: int = 0
     incident: str = ""

@@ -1,25 +1,19 @@
 """Records what limits a sender's later messages, without I/O.
 
-That is when each owner was reminded, what the next weekly reminder counts, and which causes were announced.
-A cause is what several stacks can share. For example, after an alert about a new tag (a metadata cause), the
-same tag in another stack is left to the reminder.
+That is when each owner was reminded, which causes were just sent, and which authors are known.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
-from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.sent import ReminderCounts, SentRecord
-from driftwarden.notifications.causes import Route, Silence, Update, compute_id
+from driftwarden.findings.sent import SentRecord
+from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.holds import CAUSE_INTERVAL, NOTICE_WINDOW
-
-_MAX_AUTOMATION_LINES: Final = 20
-_METADATA_MEMORY: Final = timedelta(days=30)
-"""A cause that was neither found nor reminded of for this long alerts again."""
+from driftwarden.notifications.known_authors import KnownAuthors
 
 
 def record_messages(
@@ -28,20 +22,22 @@ def record_messages(
     silent: Sequence[Update],
     now: str,
     failed: Sequence[Message] = (),
+    *,
+    is_fleet: bool = False,
 ) -> SentRecord:
     """Return what a fleet or listed stack has sent after a delivery.
 
     Args:
         sent: What it had sent before.
         messages: Those that were received.
-        silent: The updates that needed no message.
+        silent: The updates that needed no message, or were queued for the digest.
         now: Current time (ISO 8601).
         failed: The messages that stay due.
+        is_fleet: The sender is a fleet.
     """
     chat_reminders = _track_chat_reminders(sent, messages, failed, now)
-    # Chat repeats what the topics get, so it must not be counted, or make a topic's update look known.
+    # Chat repeats what the topics get, so it must not hold a topic's update.
     messages = [message for message in messages if message.route is not Route.CHAT]
-    silent = [update for update in silent if update.route is not Route.CHAT]
     updates = [update for message in messages for update in message.updates]
     recent_causes = _keep_recent(sent.recent_causes, now, CAUSE_INTERVAL)
     for cause in {update.cause for update in updates if update.change != "unchanged"}:
@@ -51,44 +47,19 @@ def record_messages(
     if any(update.change == "notice" and update.stack is None for update in updates):
         times.append(now)
 
+    # The inventory is about old edits, so it teaches no authors.
+    alerts = [message for message in messages if message.grouping != "inventory"]
+    authors = KnownAuthors(sent.known_authors, now, is_fleet=is_fleet)
+    authors.record((update for message in alerts for update in message.updates), silent)
+
     fields = {
         "reminders": _add_reminders(sent.reminders, messages, now),
         "chat_reminders": chat_reminders,
-        "counts": _track_counts(sent.counts, messages, silent, now),
+        "known_authors": authors.to_dict(),
         "recent_causes": recent_causes,
-        "metadata_causes": _track_metadata(sent.metadata_causes, updates, silent, now),
         "notice_times": times,
     }
     return sent.model_copy(update=fields)
-
-
-def _track_counts(
-    known: Mapping[str, ReminderCounts], messages: Sequence[Message], silent: Sequence[Update], now: str
-) -> dict[str, ReminderCounts]:
-    """Return each owner's counts for the next weekly reminder. Those that were just sent start again."""
-    counts = dict(known)
-    for message in messages:
-        if message.counts:
-            counts.pop(message.owner, None)
-    for update in silent:
-        if counted := _count_update(counts.get(update.owner) or ReminderCounts(since=now), update):
-            counts[update.owner] = counted
-    return counts
-
-
-def _count_update(counts: ReminderCounts, update: Update) -> ReminderCounts | None:
-    """Return the counts with an update that had no message, or None if no reminder counts it."""
-    if update.cause.kind == "destroyed":
-        return counts.model_copy(update={"deleted": counts.deleted + 1})
-    if update.alert_record.grouping == Silence.KNOWN_METADATA and update.cause.kind == "ended":
-        return counts.model_copy(update={"ended": counts.ended + 1})
-    if update.alert_record.grouping != Silence.TOOL_EDIT:
-        return None
-    label = update.tool_edit_label
-    if label not in counts.automation and len(counts.automation) >= _MAX_AUTOMATION_LINES:
-        label = "Tools changed other properties"
-    automation = counts.automation | {label: counts.automation.get(label, 0) + 1}
-    return counts.model_copy(update={"automation": automation})
 
 
 def _track_chat_reminders(
@@ -114,23 +85,6 @@ def _add_reminders(
             longer = {key: at for key, at in reminders.get(message.owner, {}).items() if int(key) > seconds}
             reminders[message.owner] = longer | {str(seconds): now}
     return reminders
-
-
-def _track_metadata(
-    known: Mapping[str, str], sent: Sequence[Update], silent: Sequence[Update], now: str
-) -> dict[str, str]:
-    """Remember the metadata causes that are open, until a message says that one has ended or is accepted."""
-    deleted = {update.stack for update in sent if update.cause.kind == "destroyed"}
-    announced = [update for update in sent if update.cause.is_metadata and update.stack not in deleted]
-
-    # Forget each announced cause, and then add those that are still open.
-    causes = _keep_recent(known, now, _METADATA_MEMORY)
-    for update in announced:
-        causes.pop(compute_id(update.owner, update.cause.topic), None)
-    for update in (*announced, *silent):
-        if update.cause.is_metadata and update.cause.kind == "drift":
-            causes[compute_id(update.owner, update.cause.topic)] = now
-    return causes
 
 
 def _keep_recent(times: Mapping[str, str], now: str, limit: timedelta) -> dict[str, str]:

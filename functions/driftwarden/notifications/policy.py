@@ -1,25 +1,24 @@
 """Decides which messages are due. `decide` is the only place that does, and it does no I/O.
 
-An update says how a finding, problem or notice differs from its last alert.
-
-An update with news has one of three outcomes. It is due, and goes into a message. It is held, and a later
-delivery decides again. Or it is silent, and is only recorded because another message stands for it. For
-example, a known tag that spreads to one more stack is left to the reminder.
+An update with news has one of four outcomes. It is due, and goes into a message. It is deferred, and goes
+into the next digest. It is held, and a later delivery decides again. Or it is silent, and is only recorded
+because a rule hides it or another message stands for it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from driftwarden.findings.sent import IncidentMember, SentRecord
-from driftwarden.notifications.causes import Route, Silence, Update
+from driftwarden.notifications.causes import Hold, Route, Silence, Update
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.holds import HoldRules
 from driftwarden.notifications.incidents import find_ended_members, split_repeated_pages
 from driftwarden.notifications.reminders import build_reminders
 from driftwarden.notifications.routing import build_messages
 from driftwarden.notifications.situation import Situation
+from driftwarden.notifications.timing import Timing, TimingRule, mark_deferred
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,12 +30,14 @@ class Decision:
         silent: To record without a message. Each `alert_record.grouping` says why.
         held: To leave due, each with its `hold`.
         ended_members: Those that no longer keep their incident open, by its name.
+        deferred: To queue for the digest, and then to record.
     """
 
     messages: list[Message]
     silent: list[Update]
     held: list[Update]
     ended_members: dict[str, list[IncidentMember]]
+    deferred: list[Update] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +47,44 @@ class _DividedUpdates:
     urgent: list[Update]
     news: list[Update]
     unchanged: list[Update]
+
+
+class _SortedNews:
+    """The updates with news, by their outcome."""
+
+    def __init__(self, news: Sequence[Update], sent: SentRecord, situation: Situation) -> None:
+        self.due: list[Update] = []
+        self.deferred: list[Update] = []
+        self.held: list[Update] = []
+        self.silent: list[Update] = []
+        self._holds = HoldRules(sent, situation)
+        self._timing = TimingRule(sent, situation, news)
+        for update in news:
+            if update.change == "attributed":
+                self.silent.append(update)
+            elif silence := self._holds.find_silence(update):
+                self.silent.append(_mark_silent(update, silence))
+            else:
+                self._add_by_timing(update)
+
+    def _add_by_timing(self, update: Update) -> None:
+        timing = self._timing.find_timing(update)
+        hold = self._holds.find_hold(update)
+        if hold is Hold.SAME_CAUSE and timing is not Timing.AT_ONCE:
+            hold = None  # It only spaces out alerts.
+
+        if hold:
+            self.held.append(replace(update, hold=hold))
+        elif timing is Timing.AT_ONCE:
+            self.due.append(self._timing.mark_alerted(update))
+        elif timing is Timing.DIGEST:
+            self.deferred.append(mark_deferred(update))
+        elif timing is Timing.NEVER:
+            self.silent.append(_mark_silent(update, Silence.OTHER_ALERT))
+        else:
+            self.held.append(replace(update, hold=Hold.AUTHOR))
+            if decided := self._timing.split_decided(update):
+                self.deferred.append(mark_deferred(decided))
 
 
 def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) -> Decision:
@@ -60,27 +99,17 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     repeated_pages, urgent_news = split_repeated_pages(
         divided.urgent, sent.incidents, situation.loaded_stacks, retries_pages=situation.retries_pages
     )
-    news = [*divided.news, *urgent_news]
+    news = _SortedNews([*divided.news, *urgent_news], sent, situation)
+    due = news.due
 
-    rules = HoldRules(sent, situation, news, divided.unchanged)
-    due: list[Update] = []
-    silent: list[Update] = []
-    held: list[Update] = []
-    for update in news:
-        if silence := rules.find_silence(update):
-            silent.append(_mark_silent(update, silence))
-        elif hold := rules.find_hold(update):
-            held.append(replace(update, hold=hold))
-        else:
-            due.append(update)
-
-    # A held change also has an `unchanged` update, for reminders. If `every-scan` sends the change anyway,
+    # A held change also has an `unchanged` update, for reminders. If `every_scan` sends the change anyway,
     # that update is dropped, so that the finding is not listed twice.
     released = {(update.stack, update.id) for update in due if update.hold and update.route is not Route.CHAT}
     to_remind = [u for u in divided.unchanged if (u.stack, u.id) not in released]
     reminders = list(build_reminders(to_remind, sent, situation))
     messages = [*repeated_pages, *build_messages(due, reminders, situation)]
-    return Decision(messages, silent, held, _find_ended_members(divided.urgent, sent, situation))
+    ended_members = _find_ended_members(divided.urgent, sent, situation)
+    return Decision(messages, news.silent, news.held, ended_members, news.deferred)
 
 
 def _divide_updates(updates: Iterable[Update], situation: Situation) -> _DividedUpdates:

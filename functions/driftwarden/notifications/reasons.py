@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
 from typing import Final
 
+from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.findings.sent import IN_DIGEST, SentAlert, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import decide
-from driftwarden.notifications.situation import DAY, WEEK, Situation
+from driftwarden.notifications.reminders import EVERY_SCAN, get_reminder_period
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 
 _NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
@@ -19,8 +20,7 @@ _UNDELIVERED: Final = "publishing failed, or the topic has no confirmed subscrib
 _GROUPINGS: Final = {
     "": "Alerted at {}.",
     "inventory": "Alerted at {}, in the fleet's inventory.",
-    "reminder": "It had no alert of its own at {}, because the same metadata change was already known.",
-    "automation": "Last alerted at {}. Its tool's later changes are in the weekly reminder.",
+    IN_DIGEST: "Its last change needed no alert, and was queued for the digest at {}.",
     "account": "The alert about its account covers it, as of {}.",
 }
 
@@ -37,14 +37,18 @@ def explain_alerts(
         has_failed: The last delivery could not send the stack's alerts.
     """
     updates = [u for u in list_updates(history, situation.now) if u.route is Route.TOPIC]
-    holds = {update.id: update.hold for update in decide(updates, sent, situation).held}
+    decision = decide(updates, sent, situation)
+    holds = {update.id: update.hold for update in decision.held}
+    deferred_ids = {update.id for update in decision.deferred} - holds.keys()
 
     waiting = {}
     reminded = {}
     for update in updates:
         if update.change == "unchanged":
             reminded[update.id] = _explain_reminder(update, situation)
-        else:
+        elif update.id in deferred_ids:
+            waiting[update.id] = "The change needs no alert, and will be in a digest."
+        elif update.change != "attributed":
             waiting[update.id] = _explain_due(holds.get(update.id), situation, has_failed)
 
     ids = {finding.key: finding.revisions.id for finding in history.findings}
@@ -69,7 +73,7 @@ def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[
         yield f"Ended at {finding.timeline.since}: {finding.end_reason}."
     if finding.state is FindingState.UNKNOWN:
         yield "The last scan could not check it."
-    if sent and (sent.is_open or sent.grouping in ("reminder", "account", "automation")):
+    if sent and (sent.is_open or sent.grouping in (IN_DIGEST, "account")):
         yield _GROUPINGS.get(sent.grouping, "Alerted at {}, with other findings.").format(sent.at)
     elif sent and not finding.is_open and sent.at >= finding.timeline.since:
         yield f"That was announced at {sent.at}."
@@ -89,10 +93,11 @@ def _explain_due(hold: Hold | None, situation: Situation, has_failed: bool) -> s
 
 
 def _explain_reminder(update: Update, situation: Situation) -> str:
-    interval = situation.get_interval(update.reminder_period)
-    if name := {DAY: "daily", WEEK: "weekly"}.get(interval):
-        return f"It is in the {name} reminder."
-    every = "scan"
-    if interval:
-        every = f"{interval / timedelta(hours=1):,g} hour(s)"
-    return f"The rule file sets its reminder to every {every}."
+    period = get_reminder_period(update, situation)
+    if period == EVERY_SCAN:
+        return "The rule file repeats it on every scan."
+    if period:
+        return f"It is in the {period} reminder."
+    if update.cause.level is SeverityLevel.CRITICAL:
+        return "The digest lists it daily."
+    return "The digest lists it weekly."

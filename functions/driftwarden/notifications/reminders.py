@@ -1,21 +1,24 @@
-"""Decides when an owner is reminded of findings and problems that are still open.
+"""Decides when an owner is reminded of lost watch, failed scans and gaps. The digest lists open findings.
 
-Each has a period (its severity, or weekly), which selects its reminder interval. A reminder also covers all
-shorter intervals: a weekly one includes what is reminded of daily. An interval of zero means `every-scan`.
+A reminder also covers all shorter intervals: a weekly one includes what is reminded of daily. With
+`every_scan`, the interval is zero, and findings are repeated too.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import timedelta
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.grouping import group_by
 from driftwarden.findings.sent import SentRecord
-from driftwarden.notifications.causes import WEEKLY, Route, Update
+from driftwarden.notifications.causes import DAILY, WEEKLY, Route, Update
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.situation import DAY, WEEK, Situation
+
+EVERY_SCAN: Final = "every scan"
+_INTERVALS: Final = {EVERY_SCAN: timedelta(), DAILY: DAY, WEEKLY: WEEK}
 
 OpenItem: TypeAlias = tuple[str, str, str]
 """The owner, the `Update.reminder_period` and the time of the last alert of something that is still open."""
@@ -25,14 +28,13 @@ def find_due_reminders(
     items: Iterable[OpenItem], sent: SentRecord, situation: Situation
 ) -> dict[tuple[Route, str], timedelta]:
     """Return the longest due reminder interval by route and owner. By default, each gets one a day."""
-    counts = ((owner, WEEKLY, counted.since) for owner, counted in sent.counts.items())
     reminders = {Route.TOPIC: sent.reminders}
     if Route.CHAT in situation.routes:
         reminders[Route.CHAT] = sent.reminders | sent.chat_reminders
     due: dict[tuple[Route, str], timedelta] = {}
-    for owner, period, alerted_at in {*items, *counts}:
-        interval = situation.get_interval(period)
-        # Between runs, only a listed stack with `every-scan` is reminded.
+    for owner, period, alerted_at in set(items):
+        interval = _INTERVALS.get(period, WEEK)  # The status rows of 0.6.0 have other periods.
+        # Between runs, only a listed stack with `every_scan` is reminded.
         is_allowed = situation.is_run or not (interval or situation.fleet)
         is_old = has_elapsed(alerted_at, situation.now, interval)
         for route, times in reminders.items():
@@ -57,20 +59,19 @@ def _was_reminded(times: Mapping[str, str], interval: timedelta, situation: Situ
     return False
 
 
+def get_reminder_period(update: Update, situation: Situation) -> str:
+    """Return how often an unchanged update is repeated, or "" if it never is."""
+    if situation.alerts_every_scan(update) and update.alert_record.grouping != "inventory":
+        return EVERY_SCAN
+    return update.reminder_period
+
+
 def build_reminders(updates: Sequence[Update], sent: SentRecord, situation: Situation) -> Iterator[Message]:
     """Yield a reminder of the unchanged `updates` for each route and owner that is due for one."""
-
-    def get_period(update: Update) -> str:
-        is_every_scan = situation.alerts_every_scan(update) and update.alert_record.grouping != "inventory"
-        if is_every_scan:
-            return update.cause.level.value
-        return update.reminder_period
-
-    by_owner = group_by(updates, lambda update: update.owner)
-    items = {(update.owner, get_period(update), update.alert_record.at) for update in updates}
+    periods = {update: get_reminder_period(update, situation) for update in updates}
+    repeated = [update for update in updates if periods[update]]
+    by_owner = group_by(repeated, lambda update: update.owner)
+    items = {(update.owner, periods[update], update.alert_record.at) for update in repeated}
     for (route, owner), interval in sorted(find_due_reminders(items, sent, situation).items()):
-        covered = [u for u in by_owner.get(owner, ()) if situation.get_interval(get_period(u)) <= interval]
-        counts = None
-        if interval >= WEEK:
-            counts = sent.counts.get(owner)
-        yield Message(route, owner, "reminder", covered, interval, counts)
+        covered = [update for update in by_owner[owner] if _INTERVALS[periods[update]] <= interval]
+        yield Message(route, owner, "reminder", covered, interval)

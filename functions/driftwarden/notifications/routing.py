@@ -32,7 +32,7 @@ def build_messages(
     for route in (Route.CHAT, Route.TOPIC):
         news = by_route.get(route, [])
         own_reminders = [reminder for reminder in reminders if reminder.route is route]
-        if not situation.fleet and own_reminders and own_reminders[0].updates:
+        if not situation.fleet and own_reminders:
             yield from _join_reminder(route, news, own_reminders[0])
             continue
         by_owner = {_ALL_OWNERS: news}
@@ -51,7 +51,7 @@ def _join_reminder(route: Route, news: Sequence[Update], reminder: Message) -> I
     for message in group_updates(route, reminder.owner, (*news, *still_open)):
         has_reminder = any(update.change == "unchanged" for update in message.updates)
         if has_reminder:
-            yield replace(message, interval=reminder.interval, counts=reminder.counts)
+            yield replace(message, interval=reminder.interval)
         else:
             yield message
 
@@ -61,8 +61,7 @@ def _group_news(route: Route, owner: str, updates: list[Update], situation: Situ
     inventory = []
     others = []
     for update in updates:
-        is_first_result = update.is_from_first_scan or update.change == "notice"
-        if update.stack in situation.initial_stacks and is_first_result and update.cause.kind != "destroyed":
+        if situation.is_in_inventory(update):
             inventory.append(update)
         else:
             others.append(update)

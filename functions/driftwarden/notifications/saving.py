@@ -16,7 +16,7 @@ from driftwarden.findings.facts import FactRecord, build_delivery_problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.sent import Incident, IncidentMember
 from driftwarden.findings.store import StoredRecord
-from driftwarden.notifications.causes import Route, Update
+from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.incidents import select_members
@@ -46,7 +46,11 @@ class _RecordUpdates:
 
     def apply(self, record: R, *, has_chat: bool) -> R:
         """Record what was sent, except a later revision of a finding whose earlier value is still due."""
-        blocked = {(update.route, update.id) for update in self.unsent if update.change == "transient"}
+        blocked = set()
+        for update in self.unsent:
+            # A waiting update must not block its own earlier part (see `TimingRule.split_decided`).
+            if update.change == "transient" and update.hold is not Hold.AUTHOR:
+                blocked.add((update.route, update.id))
         allowed = [
             (update, grouping) for update, grouping in self.sent if (update.route, update.id) not in blocked
         ]
@@ -60,7 +64,7 @@ class DeliverySaver(Generic[R]):
         self, sender_record: StoredRecord[R], decision: Decision, published: Published, errors: ErrorLog
     ) -> None:
         self._sender_record = sender_record
-        self._silent = decision.silent
+        self._silent = [*decision.silent, *decision.deferred]
         self._published = published
         self._errors = errors
 
@@ -120,7 +124,8 @@ class DeliverySaver(Generic[R]):
         def change(record: R) -> R:
             record = self._own_updates.apply(record, has_chat=chat.is_in_use)
             record = record_ended_members(record.add_incidents(opened), ended_members)
-            sent = record_messages(record.sent, received, self._silent, now, self._failed)
+            is_fleet = not isinstance(record, FindingHistory)
+            sent = record_messages(record.sent, received, self._silent, now, self._failed, is_fleet=is_fleet)
             released = sent.model_copy(update={"claimed_at": ""})
             return _track_chat_problem(record.model_copy(update={"sent": released}), chat, now)
 
@@ -147,7 +152,7 @@ def _group_by_record(
     groupings: dict[Update, str] = {}
     for message in sent:
         groupings.update(dict.fromkeys(message.updates, message.grouping))
-    for update in decision.silent:
+    for update in (*decision.silent, *decision.deferred):
         groupings[update] = update.alert_record.grouping
     for update, grouping in groupings.items():
         if update.change != "unchanged":

@@ -1,26 +1,18 @@
-"""The time and the settings with which a delivery decides which alerts are due.
-
-Terms:
-    Update: A finding, problem or notice, compared with its last alert.
-    Run: One scheduled pass over all stacks. Between runs, change events cause deliveries for single stacks.
-    Listed stack: One that the configuration names. A fleet discovers its stacks instead.
-    Inventory: The one message with all that a fleet's first scans found.
-"""
+"""The time and the settings with which a delivery decides which alerts are due."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Final
 
-from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.core.rules.rule_file import REMINDER_INTERVALS
+from driftwarden.core.model import StackId
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.notifications.causes import Route, Update
 
 DAY: Final = timedelta(days=1)
 WEEK: Final = timedelta(days=7)
-_LEVELS: Final = {level.value: level for level in SeverityLevel}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,12 +23,12 @@ class Situation:
         now: Current time (ISO 8601).
         is_run: All stacks were considered. False after an event, which concerns only some.
         routes: The routes that exist.
-        reminders: The intervals of the rule file. Zero alerts on every scan, also during a deployment.
+        settings: Those of the rule file.
         interval_minutes: The longest time between two runs.
         initial_stacks: The stacks whose first findings belong in an inventory.
         watched_stacks: All stacks of the fleet, which an inventory counts.
         short_lived: The deleted stacks that appeared after the first run, and lived under a week.
-        open_metadata: The owner and topic of each open metadata finding that is not among the updates.
+        manual_stacks: The stacks whose scan a person started. Their changes are sent at once.
         has_account_record: A role that cannot be assumed is a problem there, and not in each stack.
         is_saved: False if the facts could not be stored.
         loaded_stacks: The stacks whose stored facts are all among the updates. None stands for the record
@@ -49,25 +41,23 @@ class Situation:
     fleet: str = ""
     is_run: bool = True
     routes: Collection[Route] = (Route.TOPIC,)
-    reminders: Mapping[SeverityLevel, timedelta] = field(default_factory=dict)
+    settings: AlertSettings = field(default_factory=AlertSettings)
     interval_minutes: int = 60
     initial_stacks: Collection[StackId] = ()
     watched_stacks: Collection[StackId] = ()
     short_lived: Collection[StackId] = ()
-    open_metadata: Collection[tuple[str, str]] = ()
+    manual_stacks: Collection[StackId] = ()
     has_account_record: bool = False
     is_saved: bool = True
     loaded_stacks: Collection[StackId | None] = ()
     run_started: str = ""
     retries_pages: bool = False
 
-    def get_interval(self, period: str) -> timedelta:
-        """Return the time between the reminders of an `Update.reminder_period`."""
-        level = _LEVELS.get(period)
-        if not level:
-            return WEEK
-        return self.reminders.get(level, REMINDER_INTERVALS[level])
-
     def alerts_every_scan(self, update: Update) -> bool:
-        """Return whether the rule file sets `every-scan` for an update's severity."""
-        return not self.get_interval(update.cause.level.value)
+        """Return whether the rule file sets `every_scan` for an update's severity."""
+        return update.cause.level in self.settings.every_scan
+
+    def is_in_inventory(self, update: Update) -> bool:
+        """Return whether an update belongs in the one message about a fleet's first scans."""
+        is_first_result = update.is_from_first_scan or update.change == "notice"
+        return update.stack in self.initial_stacks and is_first_result and update.cause.kind != "destroyed"

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from driftwarden.core.exit_codes import DRIFTED, INCOMPLETE, combine_exit_codes
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import (
@@ -24,6 +24,7 @@ from driftwarden.findings.model import (
 from driftwarden.findings.parts import Closure
 from driftwarden.findings.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Cause, Change, Hold, Route, Update, compute_id, get_cause
+from driftwarden.notifications.changes import ChangeReader
 from driftwarden.reports.document import Notice
 
 
@@ -106,7 +107,7 @@ class UpdateBuilder:
         )
         return self.describe(
             finding,
-            _classify_change(finding, cause, sent),
+            _classify_change(finding, sent),
             cause,
             alert_record,
             hold=find_hold(finding, sent),
@@ -149,20 +150,24 @@ class UpdateBuilder:
             return
 
         alert_record = SentAlert(revision=0, at=self.now)
-        finding = None
-        if self._history:
-            finding = self._history.find_suppressed(notice)
-
-        if finding:
+        history = self._history
+        if history and (finding := history.find_suppressed(notice)):
             cause = get_cause(finding)._replace(level=notice.severity)
             update = replace(self.describe(finding, "notice", cause, alert_record, item=notice), id=notice_id)
+            if not notice.severity.is_at_least(SeverityLevel.HIGH):
+                changes = ChangeReader(history, finding, None, self.now).read_suppression()
+                update = replace(
+                    update, changes=replace(changes, can_defer=notice_id not in history.sent.alerts)
+                )
         else:
             cause = Cause(notice.severity, "notice", notice.topic)
-            if notice.kind == "stackDestroyed":
-                cause = cause._replace(kind="destroyed")
             update = self.create(
                 id=notice_id, change="notice", cause=cause, alert_record=alert_record, item=notice
             )
+            if history and notice.kind == "stackDestroyed":
+                update = replace(
+                    update, cause=cause._replace(kind="destroyed"), first_seen=history.destroyed_at
+                )
         yield replace(update, needs_no_message=self._is_told_by_rule_change(notice))
 
     def _is_told_by_rule_change(self, notice: Notice) -> bool:
@@ -194,13 +199,11 @@ def _compute_exit_status(history: FindingHistory) -> int:
     return combine_exit_codes(*statuses)
 
 
-def _classify_change(finding: TrackedFinding, cause: Cause, sent: SentAlert | None) -> Change:
+def _classify_change(finding: TrackedFinding, sent: SentAlert | None) -> Change:
     """Return how an open finding differs from its last alert."""
     if sent is None or not sent.is_open:
         return "new"
-    # The finding ended and returned since its last recorded alert. Subscribers may have received that end, so
-    # the return needs a message. A "new" tag could be left to a reminder, so metadata does not count as new.
-    if finding.state is FindingState.NEW and not cause.is_metadata:
+    if finding.state is FindingState.NEW:  # It ended and returned since its last alert.
         return "new"
     if not sent.is_open_at_least(finding.level):
         return "raised"

@@ -16,10 +16,10 @@ from driftwarden.findings.facts import FactRecord, Problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.sent import SentAlert
 from driftwarden.notifications.causes import (
+    DAILY,
     ENDED_PROBLEM,
     WEEKLY,
     Cause,
-    Hold,
     Route,
     Update,
 )
@@ -90,12 +90,8 @@ def _list_route_updates(record: FactRecord, now: str, owner: str, route: Route) 
         return updates
 
     for finding in record.findings:
-        comparison = FindingComparison(builder, finding)
-        if record.destroyed_at:
-            updates.extend(comparison.list_updates_of_destroyed_stack())
-        else:
-            updates.extend(comparison.list_updates())
-    return _release_switching(record, updates)
+        updates.extend(FindingComparison(builder, record, finding).list_updates())
+    return updates
 
 
 def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Update]:
@@ -117,28 +113,8 @@ def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Updat
     elif is_known and was_open:
         period = WEEKLY
         if problem.is_lost_watch:
-            period = problem.severity.value
+            period = DAILY
         yield create(change="unchanged", cause=cause, alert_record=sent, reminder_period=period)
     else:
         alert_record = SentAlert(revision=problem.revision, at=builder.now, level=problem.severity)
         yield create(change="new", cause=cause, alert_record=alert_record)
-
-
-def _release_switching(history: FindingHistory, updates: list[Update]) -> list[Update]:
-    """Release the held ends of switching findings if the stack has no drift, and gets an alert anyway.
-
-    A switching finding keeps returning to values that were already announced, so its ends are normally held.
-    Subscribers take an alert without drift to mean that all findings are closed.
-    """
-    has_message = any(update.is_due or isinstance(update.item, Problem) for update in updates)
-    has_drift = any(finding.is_resource_drift for finding in history.open_findings)
-    if has_drift or not has_message:
-        return updates
-
-    released = []
-    for update in updates:
-        if update.hold is Hold.SWITCHING:
-            released.append(replace(update, hold=None))
-        else:
-            released.append(update)
-    return released

@@ -18,7 +18,7 @@ from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
 
-_TABLE_HEADER: Final = re.compile(r"\s*\[\[?\s*(ignore|severity|exclude|reminders)\s*\]")
+_TABLE_HEADER: Final = re.compile(r"\s*\[\[?\s*(ignore|severity|exclude|alerts|reminders)\s*\]")
 
 
 def format_ignore_rule(

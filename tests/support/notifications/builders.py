@@ -28,7 +28,7 @@ ID: Final = "id"
 """The default key of a finding or problem in `SentRecord`."""
 
 DRIFT: Final = Cause(HIGH, "drift", "Queue Policy")
-TAG: Final = Cause(LOW, "drift", "Tags.Team", is_metadata=True)
+TAG: Final = Cause(LOW, "drift", "Tags.Team")
 ENDED_TAG: Final = TAG._replace(kind="ended", is_over=True)
 DESTROYED: Final = Cause(HIGH, "destroyed", "stackDestroyed")
 NOTICE: Final = Notice(kind="coverageLost", message="Less is compared.")

@@ -7,8 +7,8 @@ from operator import attrgetter
 from typing import Final
 
 import pytest
-
 from driftwarden.findings.automation import EditReview, Verdict
+
 from driftwarden.findings.edits import Author, AuthorState, Edit
 from driftwarden.findings.facts import AccountRecord, FactRecord
 from driftwarden.findings.history import FindingHistory

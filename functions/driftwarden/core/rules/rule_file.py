@@ -1,4 +1,4 @@
-"""Parse the rule file: ignore rules, severity overrides, exclusions and reminder intervals.
+"""Parse the rule file: ignore rules, severity overrides, exclusions and alert settings.
 
 A rule file is TOML, with one table per rule:
 
@@ -25,14 +25,14 @@ A rule file is TOML, with one table per rule:
     stack = "*-preview"                     # account, region and expires are optional
     reason = "deleted after each review"
 
-    [reminders]                             # only in the control bucket's file
-    critical = "1h"                         # or high, medium, low, all
+    [alerts]                                # only in the control bucket's file
+    digest_below = "high"                   # or `every_scan = true`
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass, field
-from datetime import date, datetime, timedelta
+from datetime import date, datetime
 from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import (
@@ -43,6 +43,7 @@ from pydantic import (
     Field,
     JsonValue,
     PlainValidator,
+    StrictBool,
     model_validator,
 )
 
@@ -51,6 +52,7 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import ABSENT, Path, SeverityLevel, SourceKind
 from driftwarden.core.roles import parse_role
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
 from driftwarden.core.settings import StringFormat
@@ -61,7 +63,10 @@ INVALID_FILE: Final = "The rule file is invalid."
 """How `RuleFile.problem` starts."""
 _CONDITION_KEYS = frozenset({"value", "fields", "absent"})
 _EVERY_SCAN: Final = "every-scan"
-_TIME_UNITS: Final = {"m": "minutes", "h": "hours", "d": "days"}
+_REMINDERS_WARNING: Final = (
+    "The rule file's [reminders] table is deprecated: the digest has replaced its intervals, and only "
+    "`every-scan` still applies. Remove it. To alert on every scan, set `every_scan = true` in [alerts]."
+)
 _Interval = Annotated[
     str,
     StringFormat(
@@ -70,21 +75,12 @@ _Interval = Annotated[
 ]
 
 
-REMINDER_INTERVALS: Final[Mapping[SeverityLevel, timedelta]] = {
-    SeverityLevel.CRITICAL: timedelta(days=1),
-    SeverityLevel.HIGH: timedelta(days=1),
-    SeverityLevel.MEDIUM: timedelta(days=7),
-    SeverityLevel.LOW: timedelta(days=7),
-}
-"""The time between reminders of an unchanged finding, unless the file sets another."""
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleFile:
     """The content of a rule file or, if the stored file is invalid, of its last valid version.
 
     Attributes:
-        reminders: The intervals that replace the defaults. Zero means every scan.
+        warnings: About settings that are deprecated.
         problem: What applies instead of an invalid file, followed by one line for each of its errors.
         invalid_etag: The ETag of that file.
         is_lost: No valid version was found, so the rules are unknown.
@@ -92,7 +88,8 @@ class RuleFile:
 
     rules: tuple[FileRule, ...] = ()
     exclusions: tuple[Exclusion, ...] = ()
-    reminders: Mapping[SeverityLevel, timedelta] = field(default_factory=dict)
+    alerts: AlertSettings = field(default_factory=AlertSettings)
+    warnings: tuple[str, ...] = ()
     problem: tuple[str, ...] = ()
     invalid_etag: str = ""
     is_lost: bool = False
@@ -220,6 +217,19 @@ class _ExcludeTable(BaseModel):
     expires: Annotated[str, BeforeValidator(lambda value: str(_parse_date(value)))] = ""
 
 
+class _AlertsTable(BaseModel):
+    model_config = ConfigDict(extra="forbid")
+
+    every_scan: StrictBool = False
+    digest_below: SeverityLevel = SeverityLevel.LOW
+
+    @model_validator(mode="after")
+    def _check_conflict(self) -> Self:
+        if self.every_scan and self.digest_below is not SeverityLevel.LOW:
+            raise ValueError("use only one of every_scan and digest_below")
+        return self
+
+
 class _RuleFile(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
@@ -227,6 +237,7 @@ class _RuleFile(BaseModel):
     ignore: list[_IgnoreTable] = []
     severity: list[_SeverityTable] = []
     exclude: list[_ExcludeTable] = []
+    alerts: _AlertsTable = _AlertsTable()
     reminders: dict[Literal["all", "critical", "high", "medium", "low"], _Interval] = {}
 
 
@@ -238,6 +249,7 @@ def _reject_setting(_: Any) -> Any:
 
 class _StateRuleFile(_RuleFile):
     exclude: Annotated[list[_ExcludeTable], BeforeValidator(_reject_setting)] = []
+    alerts: Annotated[_AlertsTable, BeforeValidator(_reject_setting)] = _AlertsTable()
     reminders: Annotated[dict[Any, str], BeforeValidator(_reject_setting)] = {}
 
 
@@ -247,7 +259,7 @@ def parse_rule_file(body: bytes, source: str, kind: SourceKind = SourceKind.CLOU
     Args:
         body: TOML, in an encoding that `decode_text` accepts.
         source: Names the file in errors and reports.
-        kind: The stacks that its rules are for. cdkd's file has no exclusions or reminders, because whoever
+        kind: The stacks that its rules are for. cdkd's file has no exclusions or settings, because whoever
             deploys a stack can write it.
 
     Raises:
@@ -256,11 +268,14 @@ def parse_rule_file(body: bytes, source: str, kind: SourceKind = SourceKind.CLOU
     text = decode_text(body, source)
     model = _StateRuleFile if kind == SourceKind.CDKD else _RuleFile
     file = parse_toml(text, model, source=source, example="docs/reference/rule-file.md")
-    intervals = {level: file.reminders.get(level.value, file.reminders.get("all")) for level in SeverityLevel}
+    warnings = []
+    if "reminders" in file.model_fields_set:
+        warnings.append(_REMINDERS_WARNING)
     return RuleFile(
         rules=_build_rules(file, text, source),
         exclusions=tuple(Exclusion(**table.model_dump()) for table in file.exclude),
-        reminders={level: _parse_interval(value) for level, value in intervals.items() if value},
+        alerts=_build_alert_settings(file),
+        warnings=tuple(warnings),
     )
 
 
@@ -269,10 +284,13 @@ def parse_rules(text: str, source: str = "the rule file") -> tuple[FileRule, ...
     return parse_rule_file(text.encode(errors="surrogatepass"), source).rules
 
 
-def _parse_interval(text: str) -> timedelta:
-    if text == _EVERY_SCAN:
-        return timedelta()
-    return timedelta(**{_TIME_UNITS[text[-1]]: int(text[:-1])})
+def _build_alert_settings(file: _RuleFile) -> AlertSettings:
+    levels = []
+    for level in SeverityLevel:
+        interval = file.reminders.get(level.value, file.reminders.get("all"))
+        if file.alerts.every_scan or interval == _EVERY_SCAN:
+            levels.append(level)
+    return AlertSettings(every_scan=tuple(levels), digest_below=file.alerts.digest_below)
 
 
 def _build_rules(file: _RuleFile, text: str, source: str) -> tuple[FileRule, ...]:

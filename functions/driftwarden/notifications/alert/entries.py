@@ -194,6 +194,8 @@ def get_entry_update(outline: Outline, update: Update) -> EntryUpdate:
     """Return the `update` field of an entry."""
     if update.change == "unchanged":
         return "reminder"
+    if update.change == "attributed":
+        return "changed"
     finding = outline.loader.load_finding(update)
     if update.change == "new" and finding and finding.timeline.was_suppressed:
         return "expired"

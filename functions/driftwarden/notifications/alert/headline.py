@@ -173,8 +173,6 @@ def _count_worse_findings(scan: StackScan, severity: SeverityLevel | None) -> st
 def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
     """Return the sentence that all updates share, or else their count with the first one as an example."""
     stacks = outline.stacks
-    if not outline.causes:
-        return Headline("nothing is open")
     if outline.grouping == "deleted":
         names = ", ".join(stack.name for stack in stacks[:_MAX_STACK_NAMES])
         return Headline(f"{len(stacks):,} stacks were deleted: {names}")

@@ -11,7 +11,6 @@ from typing import Final
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.rules.rule_file import INVALID_FILE
-from driftwarden.findings.sent import ReminderCounts
 from driftwarden.notifications.alert.model import AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.grouping import MESSAGES_PER_ACCOUNT
@@ -21,7 +20,7 @@ from driftwarden.reports.document import Notice
 
 _INVENTORY_NOTES: Final = (
     "A stack's own custom resources and tools often make such changes. Check before you undo one.",
-    "These findings stay open. Until a value changes, it appears only in a weekly reminder.",
+    "These findings stay open. The digest lists the critical ones daily, and the others weekly.",
 )
 _REMINDER_TITLES: Final = {DAY: "Daily reminder", WEEK: "Weekly reminder"}
 _DATE_LENGTH: Final = len("YYYY-MM-DD")
@@ -45,8 +44,6 @@ def list_introduction(outline: Outline, sender: str) -> list[str]:
     if message.interval is None or not outline.is_grouped:
         return []
     title = _REMINDER_TITLES.get(message.interval, "Reminder")
-    if not outline.updates:
-        return [f"{title}. Nothing is open."]
     oldest = min(update.first_seen for update in outline.updates)
     return [f"{title}. Still open: {levels}. The oldest is from {oldest[:_DATE_LENGTH]}."]
 
@@ -59,9 +56,6 @@ def list_notes(outline: Outline, kind: AlertKind) -> list[str]:
         if kind in ("accepted", "notice"):
             # The last warnings name the buckets whose rules and acceptances applied.
             notes += (f"Note: {shorten_middle(text, _WARNING_LENGTH)}" for text in scan.report.warnings[-2:])
-    if outline.message.counts:
-        notes.append(_format_reminder_counts(outline.message.counts))
-        notes += _list_automation(outline.message.counts)
     return [note for note in notes if note]
 
 
@@ -96,21 +90,3 @@ def _describe_conditions(scan: StackScan, kind: AlertKind) -> str:
     if scan.report.during_deployment:
         sentences.append("A deploy was running.")
     return " ".join(sentences)
-
-
-def _format_reminder_counts(counts: ReminderCounts) -> str:
-    parts = []
-    if counts.deleted:
-        parts.append(f"{format_count(counts.deleted, 'short-lived stack')} deleted")
-    if counts.ended:
-        parts.append(f"{format_count(counts.ended, 'metadata finding')} ended")
-    if counts.automation:
-        parts.append(f"{format_count(sum(counts.automation.values()), 'change')} by tools")
-    return f"Since {counts.since[:_DATE_LENGTH]}: {', '.join(parts)}."
-
-
-def _list_automation(counts: ReminderCounts) -> list[str]:
-    return [
-        f"  {shorten_middle(label, _WARNING_LENGTH)} {format_count(count, 'time')}."
-        for label, count in sorted(counts.automation.items())
-    ]

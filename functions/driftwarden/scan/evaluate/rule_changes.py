@@ -17,9 +17,10 @@ from typing import Final
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired
 from driftwarden.core.rules.ignore_rules import FileRule
-from driftwarden.core.rules.rule_file import REMINDER_INTERVALS, RuleFile
+from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.rules import RuleRecord, describe_rule, identify_rule, rate_removal
 from driftwarden.findings.store import StoredRecord, locate_record
@@ -80,7 +81,7 @@ class RuleChangeRecorder:
         if file.is_lost:
             return True  # There are no rules to compare.
         added, removed = record.find_changes(_index_rules(file.rules), self.history)
-        if added or removed or record.reminder_seconds != _get_reminder_seconds(file):
+        if added or removed or record.alert_settings != file.alerts:
             return False
         return self.rate_exclusion is None or record.exclusions == self._redact_exclusions(file)
 
@@ -93,14 +94,13 @@ class RuleChangeRecorder:
             return record.model_copy(update={"invalid_etag": file.invalid_etag}), notices
 
         record, changes = self._record_rules(record, _index_rules(file.rules))
-        seconds = _get_reminder_seconds(file)
-        notices += (*changes, *_iter_reminder_notices(record.reminder_seconds, seconds))
+        notices += (*changes, *_iter_setting_notices(record.alert_settings, file.alerts))
 
         exclusions = record.exclusions
         if self.rate_exclusion:
             exclusions = self._redact_exclusions(file)
             notices += _iter_exclusion_notices(record.exclusions, exclusions, self.rate_exclusion)
-        update = {"invalid_etag": file.invalid_etag, "reminder_seconds": seconds, "exclusions": exclusions}
+        update = {"invalid_etag": file.invalid_etag, "alert_settings": file.alerts, "exclusions": exclusions}
         return record.model_copy(update=update), notices
 
     def _record_rules(
@@ -169,24 +169,21 @@ def _iter_exclusion_notices(
             yield _build_notice("Ended exclusion", item.scope, SeverityLevel.LOW)
 
 
-def _get_reminder_seconds(file: RuleFile) -> dict[SeverityLevel, int]:
-    return {level: int(interval.total_seconds()) for level, interval in file.reminders.items()}
+def _iter_setting_notices(before: AlertSettings, after: AlertSettings) -> Iterator[Notice]:
+    """Yield a notice if `digest_below` changed, or `every_scan` ended. It is rated by what gets quieter."""
+    old = before.digest_below
+    new = after.digest_below
+    if new is not old:
+        delayed = [level for level in SeverityLevel if level.is_at_least(old) and not level.is_at_least(new)]
+        text = f"digest_below, from {old} to {new}. Less severe changes are sent only in the digest."
+        yield _build_notice("Changed setting", text, next(iter(delayed), SeverityLevel.LOW))
 
-
-def _iter_reminder_notices(
-    before: Mapping[SeverityLevel, int], after: Mapping[SeverityLevel, int]
-) -> Iterator[Notice]:
-    """Yield a notice for each interval that became longer. The settings are in seconds."""
-    for level, default in REMINDER_INTERVALS.items():
-        old_hours = before.get(level, default.total_seconds()) / 3600
-        new_hours = after.get(level, default.total_seconds()) / 3600
-        if new_hours <= old_hours:
-            continue
+    if stopped := [level for level in before.every_scan if level not in after.every_scan]:
         severity = SeverityLevel.LOW
-        if level.is_at_least(SeverityLevel.HIGH):
+        if any(level.is_at_least(SeverityLevel.HIGH) for level in stopped):
             severity = SeverityLevel.HIGH
-        text = f"{level} findings, from {round(old_hours, 2):,g} to {round(new_hours, 2):,g} hours"
-        yield _build_notice("Longer reminder interval", text, severity)
+        text = f"{', '.join(stopped)} findings no longer alert on every scan"
+        yield _build_notice("Changed setting", text, severity)
 
 
 def _index_rules(rules: Sequence[FileRule]) -> dict[str, FileRule]:

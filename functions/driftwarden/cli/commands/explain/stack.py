@@ -123,12 +123,12 @@ def _explain_alerts(
         state = locate_alert_state(watched.reports, fleet).load().record
         inventory = watched.inventories[fleet]
         if inventory:
-            situation = replace(situation, reminders=inventory.reminders)
+            situation = replace(situation, settings=inventory.alert_settings)
         has_failed = build_stack_path(history.stack_id) in state.unsent_stacks
         return explain_alerts(history, state.sent, situation, has_failed=has_failed)
     if deployment := watched.deployment:
         control = open_control_store(deployment.clients, deployment.main.outputs.get(CONTROL_OUTPUT))
-        situation = replace(situation, reminders=control.load_rule_file().reminders)
+        situation = replace(situation, settings=control.load_rule_file().alerts)
     # The scanner of a listed stack delivers right after each scan.
     return explain_alerts(history, history.sent, situation, has_failed=deployment is not None)
 

@@ -45,7 +45,7 @@ def iter_changed_paths(histories: Iterable[FindingHistory], role: str, account: 
 def _list_recent_roles(finding: TrackedFinding) -> set[str]:
     """Return the roles that wrote the finding's recent values, including those that await confirmation."""
     edits = (edit for edit in finding.revisions.edits if not edit.is_undo)
-    return {finding.tool_role, *(edit.possible_role for edit in edits)} - {""}
+    return {finding.tool_role, *(edit.confirmed_role for edit in edits)} - {""}
 
 
 def is_written_by(stored: StoredFinding, role: str) -> bool:

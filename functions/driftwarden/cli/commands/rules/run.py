@@ -47,8 +47,7 @@ def validate_rules(options: LocalFileOptions) -> int:
     file = options.file
     parsed = _parse(session, read_text(file).encode(), file)
     session.out.print_line(
-        f"{file} is valid: {len(parsed.rules):,} rule(s), {len(parsed.exclusions):,} exclusion(s), "
-        f"{len(parsed.reminders)} reminder interval(s)."
+        f"{file} is valid: {len(parsed.rules):,} rule(s), {len(parsed.exclusions):,} exclusion(s)."
     )
     return SUCCESS
 
@@ -98,6 +97,8 @@ def store_rules(options: LocalFileOptions) -> int:
 
 def _parse(session: CommandSession, body: bytes, file: Path) -> RuleFile:
     parsed = parse_rule_file(body, str(file), _get_kind(session))
+    for warning in parsed.warnings:
+        session.out.warn(warning)
     for rule in parsed.rules:
         if problem := find_rule_problem(rule, ()):
             session.out.warn(f"{rule} has no effect: {problem}")

@@ -1,0 +1,262 @@
+"""Describes the unsent revisions of a finding, as `timing.py` and the digest need them. No I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import Final
+
+from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.edits import Edit
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import END_REASONS, FindingState, TrackedFinding
+from driftwarden.findings.revisions import MAX_DEFERRAL
+from driftwarden.findings.sent import SentAlert
+from driftwarden.notifications.digest.queue import ChangeAction
+
+UNKNOWN_AUTHOR: Final = "unknown"
+_SUPPRESSING_ACTIONS: Final[dict[str, ChangeAction]] = {
+    FindingState.ACCEPTED: "accepted",
+    FindingState.IGNORED: "ignored",
+}
+_END_REASONS: Final = {state.value: reason for state, reason in END_REASONS.items()}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FindingChange:
+    """One revision of a finding.
+
+    Attributes:
+        identities: The `Writer.key` of each writer, and `UNKNOWN_AUTHOR` if one cannot be named.
+        names: The writers as messages name them.
+        is_pending: Event history may still add to `identities`.
+        can_wait: The next lookup comes soon enough to wait for that.
+        is_hidden: A `by` rule hides the value, or it is the end of such a value.
+        breaks_rule: A `by` rule covers the path, and its role is not the confirmed author.
+        awaits_rule: The next scan may show that the role of a `by` rule made it.
+        resets_authors: It makes the finding forget its other authors.
+        open_level: The severity of the last value that is neither hidden nor ended after this change.
+    """
+
+    revision: int
+    action: ChangeAction
+    level: SeverityLevel
+    seen_at: str
+    summary: str = ""
+    identities: tuple[str, ...] = ()
+    names: tuple[str, ...] = ()
+    is_pending: bool = False
+    can_wait: bool = False
+    is_hidden: bool = False
+    breaks_rule: bool = False
+    awaits_rule: bool = False
+    resets_authors: bool = False
+    open_level: SeverityLevel | None = None
+
+    @property
+    def is_end(self) -> bool:
+        return self.action != "set"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FindingChanges:
+    """The changes that one update stands for, oldest first.
+
+    Attributes:
+        last_alert: What the update's route has recorded about the finding.
+        is_complete: The history still has each revision since then.
+        can_defer: False if the route and the topic have recorded different revisions. The digest has only
+            the topic's changes.
+    """
+
+    finding_id: str
+    logical_id: str
+    resource_type: str
+    path: str
+    items: tuple[FindingChange, ...]
+    last_alert: SentAlert
+    is_complete: bool = True
+    can_defer: bool = True
+
+
+class ChangeReader:
+    """Compares the edits of a finding with its last alert on one route.
+
+    Args:
+        history: The finding's history.
+        finding: An open, closed or suppressed finding.
+        sent: Its last alert, if any.
+        now: Current time (ISO 8601). If empty, no wait has expired.
+    """
+
+    def __init__(
+        self, history: FindingHistory, finding: TrackedFinding, sent: SentAlert | None, now: str
+    ) -> None:
+        self._history = history
+        self._finding = finding
+        self._revisions = finding.revisions
+        self._never_sent = SentAlert(revision=0, at=finding.timeline.first_seen)
+        self._last_alert = sent or self._never_sent
+        self._now = now
+        self._unsent = [edit for edit in self._revisions.edits if edit.revision > self._last_alert.revision]
+
+    @property
+    def has_undo_under_rule(self) -> bool:
+        """Whether an unsent edit restored the expected value at a path that a `by` rule covers."""
+        return any(edit.is_undo and edit.rule_roles for edit in self._unsent)
+
+    def list_still_pending(self) -> tuple[int, ...]:
+        """List the revisions that had an alert, and whose author is still pending."""
+        edits = map(self._revisions.find_edit, self._last_alert.pending_revisions)
+        return tuple(edit.revision for edit in edits if edit and edit.is_pending)
+
+    def read_unsent(self) -> FindingChanges:
+        """Return the changes since the last alert."""
+        items = []
+        open_level = self._last_alert.level
+        for edit in self._unsent:
+            change = self._describe(edit)
+            if change.is_end:
+                change = replace(change, is_hidden=open_level is None and not change.breaks_rule)
+                open_level = None
+            elif not (change.is_hidden or change.awaits_rule):
+                open_level = change.level
+            items.append(replace(change, open_level=open_level))
+
+        on_topic = self._history.sent.alerts.get(self._revisions.id, self._never_sent)
+        return replace(
+            self._collect(*items),
+            is_complete=len(items) == self._revisions.number - self._last_alert.revision,
+            can_defer=on_topic.revision == self._last_alert.revision,
+        )
+
+    def read_attributed(self) -> FindingChanges:
+        """Return the sent changes from the first whose author was pending. A later one can reset that."""
+        revisions = range(min(self._last_alert.pending_revisions), self._last_alert.revision + 1)
+        edits = [edit for edit in self._revisions.edits if edit.revision in revisions]
+        return self._collect(*map(self._describe, edits))
+
+    def read_suppression(self) -> FindingChanges:
+        """Return the acceptance or rule of a suppressed finding, which has no revisions."""
+        finding = self._finding
+        change = FindingChange(
+            revision=0,
+            action=_SUPPRESSING_ACTIONS[finding.state],
+            level=finding.level,
+            seen_at=finding.timeline.since,
+            summary=finding.end_reason,
+        )
+        return self._collect(change)
+
+    def iter_notes(self) -> Iterator[str]:
+        """Yield a sentence about each author that an alert would not name otherwise."""
+        values = [edit for edit in self._unsent if edit.digest]
+        for edit in self._unsent:
+            if edit.author is None or edit.is_trusted:
+                continue
+            if edit.is_undo:
+                subject = f"the undo found at {edit.seen_at}"
+                is_noteworthy = bool(edit.author.identities)
+            elif edit is values[-1]:
+                subject = "this value"
+                is_noteworthy = False
+            else:
+                subject = f"an earlier value, found at {edit.seen_at},"
+                is_noteworthy = True
+
+            if edit.breaks_rule:
+                yield f"The author of {subject} is {edit.author.description}."
+            elif is_noteworthy:
+                names = " or ".join(_list_names(edit)) or UNKNOWN_AUTHOR
+                yield f"The author of {subject} is {names}."
+
+    def _collect(self, *items: FindingChange) -> FindingChanges:
+        finding = self._finding
+        return FindingChanges(
+            finding_id=self._history.get_id(finding),
+            logical_id=finding.logical_id,
+            resource_type=finding.type,
+            path=finding.path,
+            items=items,
+            last_alert=self._last_alert,
+        )
+
+    def _describe(self, edit: Edit) -> FindingChange:
+        is_in_time = self._now < shift_timestamp(edit.seen_at, MAX_DEFERRAL)
+        # A trusted value is still open if its author was confirmed after the rules were applied.
+        is_still_open = self._finding.is_open and edit.revision == self._revisions.number
+        may_be_hidden = (edit.is_trusted and is_still_open) or _may_be_by_rule_role(edit)
+        return FindingChange(
+            revision=edit.revision,
+            action=_get_action(edit),
+            level=edit.level,
+            seen_at=edit.seen_at,
+            summary=self._summarize(edit),
+            identities=_list_identities(edit),
+            names=_list_names(edit),
+            is_pending=edit.is_pending,
+            can_wait=edit.can_wait and is_in_time,
+            is_hidden=edit.is_trusted and not is_still_open,
+            breaks_rule=edit.breaks_rule,
+            awaits_rule=may_be_hidden and is_in_time,
+            resets_authors=_resets_authors(edit, self._revisions.find_edit(edit.revision - 1)),
+        )
+
+    def _summarize(self, edit: Edit) -> str:
+        """The history has the details of only the last revision."""
+        finding = self._finding
+        if edit.digest == finding.digest:
+            return finding.description
+        if edit.digest:
+            return f"{finding.path} had another value"
+        if edit.revision == self._revisions.number and finding.end_reason:
+            return finding.end_reason
+        return _END_REASONS.get(edit.end or FindingState.RESOLVED, edit.end)
+
+
+def _get_action(edit: Edit) -> ChangeAction:
+    if edit.digest:
+        return "set"
+    if edit.is_undo:
+        return "undone"
+    return _SUPPRESSING_ACTIONS.get(edit.end, "ended")
+
+
+def _list_names(edit: Edit) -> tuple[str, ...]:
+    if edit.author is None:
+        return ()
+    return tuple(writer.name for writer in edit.author.identities)
+
+
+def _list_identities(edit: Edit) -> tuple[str, ...]:
+    """A pending author does not count as unknown, because an intruder could hide behind that."""
+    if edit.end:
+        return ()
+    author = edit.author
+    if author is None:
+        return (UNKNOWN_AUTHOR,)
+    keys = {writer.key or writer.name for writer in author.identities}
+    is_unexplained = author.has_gaps or not author.writers
+    if is_unexplained and not edit.is_pending:
+        keys.add(UNKNOWN_AUTHOR)
+    return tuple(sorted(keys))
+
+
+def _may_be_by_rule_role(edit: Edit) -> bool:
+    """Return whether a later lookup can confirm a rule's role. A write by anyone else rules that out."""
+    if not (edit.can_wait and edit.author and edit.rule_roles):
+        return False
+    return not edit.author.writers or edit.author.role in edit.rule_roles
+
+
+def _resets_authors(edit: Edit, previous: Edit | None) -> bool:
+    """Return whether it is a revert, another author's undo, or another author's overwrite at high."""
+    if edit.end == FindingState.REVERTED:
+        return True
+    if previous is None or not previous.digest:
+        return False
+    is_high = any(item.level.is_at_least(SeverityLevel.HIGH) for item in (edit, previous))
+    before = _list_identities(previous)
+    after = _list_identities(edit)
+    return (edit.is_undo or is_high) and bool(before and after) and before != after

@@ -1,0 +1,158 @@
+"""Decides whether a change is sent at once or in the next digest. No I/O.
+
+`TimingRule._judge` is the table in `docs/explanation/alerts.md`. For example, a pipeline's first release is
+sent at once, because its author is new. Its later releases go to the digest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from enum import IntEnum, auto
+from itertools import takewhile
+
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.sent import IN_DIGEST, SentRecord
+from driftwarden.notifications.causes import Update
+from driftwarden.notifications.changes import FindingChange, FindingChanges
+from driftwarden.notifications.known_authors import KnownAuthors
+from driftwarden.notifications.situation import Situation
+
+
+class Timing(IntEnum):
+    """When a change is sent. For an update with several changes, the highest value applies."""
+
+    NEVER = auto()
+    """A `by` rule hides it."""
+    DIGEST = auto()
+    AWAITS_AUTHOR = auto()
+    AT_ONCE = auto()
+
+
+class TimingRule:
+    """Judges all `news` of one delivery by the authors that were known before it."""
+
+    def __init__(self, sent: SentRecord, situation: Situation, news: Sequence[Update]) -> None:
+        self._situation = situation
+        self._authors = KnownAuthors(sent.known_authors, situation.now, is_fleet=bool(situation.fleet))
+        self._authors.record((), [update for update in news if update.change == "attributed"])
+
+        deleted = {update.stack for update in news if update.cause.kind == "destroyed"}
+        self._deleted_for_digest = deleted.intersection(situation.short_lived) - _find_severe_stacks(news)
+        self._deleted_for_alert = deleted - self._deleted_for_digest
+
+    def find_timing(self, update: Update) -> Timing:
+        """Return when an update is sent. Pages, problems and most notices have no `changes`."""
+        if update.cause.kind == "destroyed" and update.stack in self._deleted_for_digest:
+            return Timing.DIGEST
+        changes = update.changes
+        if changes is None or not changes.is_complete:
+            return Timing.AT_ONCE
+        timing = max(self._judge_all(update, changes), default=Timing.AT_ONCE)
+        if timing is Timing.AWAITS_AUTHOR and update.stack in self._deleted_for_digest:
+            return Timing.AT_ONCE  # No later scan will look the author up.
+        return timing
+
+    def split_decided(self, update: Update) -> Update | None:
+        """Return the part of a waiting update that is ready for the digest.
+
+        A tool that writes before every scan always has a pending edit, which must not hold its earlier ones.
+        """
+        changes = update.changes
+        if changes is None:
+            return None
+        decided = list(takewhile(lambda timing: timing <= Timing.DIGEST, self._judge_all(update, changes)))
+        items = changes.items[: len(decided)]
+        if not items:
+            return None
+        last = items[-1]
+        record = replace(update.alert_record, revision=last.revision, level=last.open_level, digest="")
+        return replace(update, alert_record=record, changes=replace(changes, items=items))
+
+    def mark_alerted(self, update: Update) -> Update:
+        """Return an update whose record lists the revisions whose authors must be learned later."""
+        if update.changes is None or self._situation.is_in_inventory(update):
+            return update
+        pending = [change.revision for change in update.changes.items if change.is_pending]
+        record = update.alert_record
+        record = replace(record, pending_revisions=(*record.pending_revisions, *pending))
+        return replace(update, alert_record=record)
+
+    def _judge_all(self, update: Update, changes: FindingChanges) -> Iterator[Timing]:
+        last_reset = None
+        for change in changes.items:
+            yield self._judge(update, changes, change, last_reset)
+            if change.resets_authors:
+                last_reset = change
+
+    def _judge(
+        self, update: Update, changes: FindingChanges, change: FindingChange, last_reset: FindingChange | None
+    ) -> Timing:
+        """Apply the first test that matches. `last_reset` is an earlier change of the same update."""
+        if SeverityLevel.CRITICAL in (change.level, changes.last_alert.level):
+            return Timing.AT_ONCE
+        if change.is_hidden:
+            return Timing.NEVER
+        if change.awaits_rule and update.stack not in self._deleted_for_alert:
+            return Timing.AWAITS_AUTHOR
+        if change.breaks_rule:
+            return Timing.AT_ONCE
+        if change.action == "ended" and update.stack in self._deleted_for_digest:
+            return Timing.DIGEST
+        if self._is_immediate(update, changes):
+            return Timing.AT_ONCE
+
+        ends_alert = change.is_end and changes.last_alert.awaits_end
+        is_news = ends_alert or self._may_have_new_author(update, change, last_reset)
+        if is_news and self._may_alert(update, changes):
+            return Timing.AT_ONCE
+        if change.can_wait:
+            return Timing.AWAITS_AUTHOR
+        return Timing.DIGEST
+
+    def _is_immediate(self, update: Update, changes: FindingChanges) -> bool:
+        """Return whether an update is sent at once whoever made it, and despite `digest_below`."""
+        situation = self._situation
+        if update.stack in situation.manual_stacks or situation.alerts_every_scan(update):
+            return True
+        if update.stack in self._deleted_for_alert or situation.is_in_inventory(update):
+            return True
+        if not situation.is_saved or not changes.can_defer:
+            return True
+        # An end that is not over leaves the value live, as an acceptance does.
+        is_hiding = update.change == "ended" and not update.cause.is_over
+        return is_hiding and update.cause.level.is_at_least(SeverityLevel.HIGH)
+
+    def _may_alert(self, update: Update, changes: FindingChanges) -> bool:
+        """Return whether the finding reaches `digest_below`, or did so when it was last sent."""
+        levels = (update.cause.level, changes.last_alert.level)
+        return any(level and level.is_at_least(self._situation.settings.digest_below) for level in levels)
+
+    def _may_have_new_author(
+        self, update: Update, change: FindingChange, last_reset: FindingChange | None
+    ) -> bool:
+        """A pending author counts as new, unless the change can wait and may be a known author's."""
+        if self._authors.has_new_author(update, change):
+            return True
+        if last_reset and not set(change.identities).issubset(last_reset.identities):
+            return True
+        return change.is_pending and not (change.can_wait and self._authors.has_any_author(update, change))
+
+
+def mark_deferred(update: Update) -> Update:
+    """Return an update whose record says that it went to the digest."""
+    changes = update.changes
+    has_alerted = False
+    if changes and changes.last_alert.awaits_end:
+        has_alerted = not any(change.is_end for change in changes.items)
+    record = replace(update.alert_record, grouping=IN_DIGEST, is_digest_only=not has_alerted)
+    return replace(update, alert_record=record)
+
+
+def _find_severe_stacks(news: Sequence[Update]) -> set[StackId | None]:
+    """Return the stacks with high or critical news other than their deletion."""
+    stacks = set()
+    for update in news:
+        if update.cause.kind != "destroyed" and update.cause.level.is_at_least(SeverityLevel.HIGH):
+            stacks.add(update.stack)
+    return stacks
