@@ -24,6 +24,7 @@ from tests.support.memory.tool_estate import (
     build_service,
     build_task_definition,
 )
+from tests.support.notifications.digests import read_full_digest, run_digest
 from tests.support.scan.cloudtrail_records import (
     Record,
     build_function_update,
@@ -32,7 +33,6 @@ from tests.support.scan.cloudtrail_records import (
     build_service_update,
 )
 
-AUTOMATION = "This looks like automation"
 RULE = b'[[ignore]]\ntype = "*"\npath = "*"\nby = "Release"\nreason = "pipeline"\n'
 API = StackId(ACCOUNT, "us-east-1", "Api", SourceKind.CLOUDFORMATION)
 NEVER = 10**6
@@ -66,9 +66,16 @@ class Shop:
 
     def scan(self, minutes: int = 1) -> str:
         """Like `run`, but scan every stack, even if event history shows no write."""
-        alerts = self.fleet.run(minutes / 60)
-        self.fleet.wait(3 / 60)
-        return "\n".join(f"{alert['subject']}\n{alert['text']}" for alert in alerts)
+        for key, body in list(self.account.objects.items()):
+            if key.startswith("findings/"):
+                self.account.objects[key] = json.dumps(json.loads(body) | {"revision": ""}).encode()
+        return self.run(minutes)
+
+    def read_digest(self) -> str:
+        """Return all lines of the next digest."""
+        digests = run_digest(self.account, datetime.now(UTC))
+        self.fleet.receive_alerts()
+        return "".join(read_full_digest(self.account, digest) for digest in digests)
 
     def release(self, revision: int, role: str = "Release", late: int = 0) -> None:
         self.account.get("Web", "Service")["TaskDefinition"] = build_task_definition("web", revision)
@@ -105,7 +112,7 @@ def find_command(text: str, verb: str) -> list[str]:
 
 
 class TestKnownTool:
-    """These hold both for a tool that was announced as automation, and for one that a rule names."""
+    """These hold both for a tool that has had its alert, and for one that a rule names."""
 
     @pytest.fixture(autouse=True, params=["announced", "rule"])
     def _know_tool(self, shop: Shop, request: pytest.FixtureRequest) -> None:
@@ -136,7 +143,7 @@ class TestKnownTool:
         shop.release(66, "Intruder")
         text = shop.run()
         assert "web:66" in text
-        assert "role Intruder" in text
+        assert "(Intruder)" in text
 
     def test_late_record_of_another_writer_prevents_hiding_a_variable(self, shop: Shop) -> None:
         shop.set_variable("4")
@@ -144,7 +151,8 @@ class TestKnownTool:
         assert shop.scan() == ""
         text = shop.run()
         assert "backdoor" in text
-        assert "role Intruder or role Release" in text
+        assert "Intruder" in text
+        assert "Release" in text
 
     def test_value_that_a_release_replaces_during_the_wait_is_announced(self, shop: Shop) -> None:
         shop.release(66, "Intruder", late=15)
@@ -170,7 +178,7 @@ class TestKnownTool:
     def test_value_without_a_record_is_sent_by_the_next_run(self, shop: Shop) -> None:
         shop.release(66, late=NEVER)
         assert shop.scan() == ""
-        assert "unknown, because event history shows no write" in shop.run(50)
+        assert "author unknown" in shop.run(50)
 
     def test_alert_does_not_wait_for_a_daily_run(self, shop: Shop) -> None:
         shop.fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60
@@ -193,8 +201,8 @@ class TestKnownTool:
             shop.log(build_function_update("api"), role)
             texts.append(shop.run())
         assert texts[-2] == ""
-        assert "role Intruder" in texts[-1]
-        assert "Harbor" not in str([texts, shop.account.objects])
+        assert "(Intruder)" in texts[-1]
+        assert "Harbor" not in str([texts, str(shop.account.objects), shop.read_digest()])
 
     def test_critical_value_always_alerts(self, shop: Shop) -> None:
         for number in range(3):
@@ -236,9 +244,85 @@ def test_value_that_an_ignored_release_replaces_is_not_called_ignored(shop: Shop
 
 
 def test_reminder_names_the_role_beside_the_session(shop: Shop) -> None:
+    shop.account.objects["ignore.toml"] = b"[alerts]\nevery_scan = true\n"
     shop.release(66, "Intruder")
     shop.run()
-    assert "changed by job (Intruder)" in shop.run(25 * 60)
+    assert "changed by job (Intruder)" in shop.run()
+
+
+@pytest.mark.parametrize("late", [0, 15])
+def test_first_release_after_a_new_rule_is_not_called_overwritten(shop: Shop, late: int) -> None:
+    shop.release(2)
+    shop.run()
+    shop.account.objects["ignore.toml"] = RULE
+    shop.release(3, late=late)
+    text = shop.scan() + shop.run(30)
+    assert "[accepted]" in text
+    assert "overwritten" not in text
+
+
+def test_author_of_an_alert_that_did_not_wait_becomes_known(shop: Shop) -> None:
+    shop.release(2, late=15)
+    assert "author unknown" in shop.scan()
+    assert shop.run(50) == ""
+    shop.release(3)
+    assert shop.run() == ""
+    shop.release(66, late=NEVER)
+    assert "web:66" in shop.scan() + shop.run(50)
+
+
+def test_late_record_of_a_new_author_alerts_although_the_value_was_queued(shop: Shop) -> None:
+    shop.fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60
+    shop.set_variable("2")
+    assert shop.scan(30)
+    shop.set_variable("3")
+    shop.set_variable("backdoor", "Intruder", late=15)
+    assert shop.scan() == ""
+    assert "Intruder" in shop.scan(24 * 60)
+
+
+def test_digest_below_is_announced_and_delays_only_less_severe_changes(shop: Shop) -> None:
+    shop.account.objects["ignore.toml"] = b'[alerts]\ndigest_below = "high"\n'
+    assert "digest_below, from low to high" in shop.run()
+    shop.scale(1)
+    assert shop.run() == ""
+    assert "role Scheduler" in shop.read_digest()
+    shop.scale(0)
+    assert shop.run().startswith("HIGH [drift]")
+
+
+class TestWithRule:
+    @pytest.fixture(autouse=True)
+    def _hide_release(self, shop: Shop) -> None:
+        shop.account.objects["ignore.toml"] = RULE + b'max_severity = "medium"\n'
+        shop.run()
+        shop.scale(3, "Release")
+        assert shop.run() == ""
+
+    @pytest.mark.parametrize("counts", [(4, 5, 6), (0, 2, 0, 2, 0)])
+    def test_anyone_else_alerts_every_time_at_any_severity(self, shop: Shop, counts: tuple[int, ...]) -> None:
+        for count in counts:
+            shop.scale(count, "Intruder")
+            assert "role Intruder" in shop.run()
+
+    @pytest.mark.parametrize("late", [0, 15])
+    def test_another_roles_undo_of_the_hidden_value_alerts_once(self, shop: Shop, late: int) -> None:
+        shop.scale(2, "Intruder", late)
+        text = shop.scan() + shop.run(30)
+        assert text.startswith("MEDIUM [ended]")
+        assert "role Intruder" in text
+        assert shop.scan(60) == ""
+
+    @pytest.mark.parametrize("late", [0, 15])
+    def test_its_own_undo_stays_hidden(self, shop: Shop, late: int) -> None:
+        shop.scale(2, "Release", late)
+        assert shop.scan() + shop.run(30) + shop.read_digest() == ""
+
+    def test_deploy_over_the_hidden_value_stays_hidden(self, shop: Shop) -> None:
+        kind, physical_id, declared = build_service("web")
+        service = (kind, physical_id, declared | {"DesiredCount": 7})
+        shop.account.deploy("Web", Service=service, Role=build_role("web"))
+        assert shop.run() + shop.run() + shop.read_digest() == ""
 
 
 class TestWithoutRule:
@@ -248,24 +332,36 @@ class TestWithoutRule:
         for count in (1, 2, 1):
             shop.scale(count)
             texts.append(shop.run())
-        assert all(texts)
-        assert [AUTOMATION in text for text in texts] == [False, False, True]
+        assert list(map(bool, texts)) == [True, True, False]
 
-    def test_further_changes_and_ends_are_in_the_weekly_reminder(self, shop: Shop) -> None:
+    def test_further_changes_and_ends_are_in_the_digest(self, shop: Shop) -> None:
         for count in (2, 1, 2):
             shop.scale(count, late=15)
-            assert shop.scan() + shop.run() == ""
-        assert "Role Scheduler changed Service:DesiredCount in Web 3 times" in shop.run(7 * 24 * 60)
+            assert shop.scan() + shop.run(50) == ""
+        digest = shop.read_digest()
+        assert "role Scheduler" in digest
+        assert "DesiredCount" in digest
 
     def test_edit_that_returns_after_someone_else_undid_it_alerts(self, shop: Shop) -> None:
         shop.scale(2, "Operator")
-        assert "[resolved]" in shop.run()
+        assert "role Operator" in shop.run()
         shop.scale(1)
-        text = shop.run()
-        assert "[drift]" in text
-        assert AUTOMATION not in text
-        shop.scale(2)
-        assert shop.run() == ""
+        assert "[drift]" in shop.run()
+
+    def test_run_that_a_person_starts_sends_a_known_authors_change(self, shop: Shop) -> None:
+        shop.scale(3)
+        assert [alert["kind"] for alert in shop.fleet.run()] == ["drift"]
+
+    def test_scan_that_a_person_starts_sends_a_known_authors_change(self, shop: Shop) -> None:
+        shop.fleet.fields["connections"]["alertsQueue"] = "alerts"
+        shop.run()
+        for count in (3, 4):  # The second waits, because its cause was just sent.
+            shop.scale(count)
+            shop.fleet.wait(1 / 60)
+            shop.fleet.scan("Web")
+            shop.fleet.wait(1 / 60)
+        shop.fleet.wait(10 / 60)
+        assert [alert["kind"] for alert in shop.fleet.receive_alerts()] == ["drift", "drift"]
 
     def test_higher_severity_alerts(self, shop: Shop) -> None:
         shop.scale(0)
@@ -321,7 +417,8 @@ class TestIgnoreCommand:
         run(*command, "--yes")
         shop.scan()
         run("ignore", command[1], "--withdraw", "--yes")
-        assert "web:2" in shop.run()
+        assert "Removed rule" in shop.run()
+        assert command[1] in shop.read_digest()
 
     def test_preview_of_accept_names_the_author(self, command: list[str]) -> None:
         assert (

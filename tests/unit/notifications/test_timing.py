@@ -1,0 +1,342 @@
+"""Which changes are sent at once, and which in the digest. Each row is a sequence of scans."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.rules.alert_settings import AlertSettings
+from driftwarden.findings.authors import MAX_EDITS
+from driftwarden.findings.edits import Author, AuthorState, Edit, Writer
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState
+from driftwarden.findings.revisions import add_end, add_value
+from driftwarden.findings.sent import SentRecord
+from driftwarden.notifications.causes import Route
+from driftwarden.notifications.message_limits import record_messages
+from driftwarden.notifications.policy import decide
+from driftwarden.notifications.recording import record_updates
+from driftwarden.notifications.situation import Situation
+from driftwarden.notifications.updates import list_updates
+from driftwarden.reports.document import Notice
+from tests.support.notifications.builders import (
+    CRITICAL,
+    HIGH,
+    LOW,
+    NOW,
+    A,
+    B,
+    change_finding,
+    make_finding,
+    make_history,
+)
+
+MEDIUM = SeverityLevel.MEDIUM
+
+
+def edit(*roles: str, level: SeverityLevel = MEDIUM, **fields: Any) -> Edit:
+    writers = tuple(Writer(key=role, person="job", role=role, is_tool=True) for role in roles)
+    author = Author(state=AuthorState.UNCONFIRMED, identities=writers, **fields)
+    if len(roles) == 1 and not fields:
+        author = replace(author, state=AuthorState.CONFIRMED, role=roles[0])
+    return Edit(revision=0, digest="1", level=level, seen_at=NOW, author=author)
+
+
+def undo(step: Edit) -> Edit:
+    return replace(step, digest="")
+
+
+def high(step: Edit) -> Edit:
+    return replace(step, level=HIGH)
+
+
+def late(step: Edit, *, can_wait: bool = True) -> Edit:
+    assert step.author
+    author = replace(step.author, state=AuthorState.PENDING)
+    return replace(step, author=author, is_pending=True, can_wait=can_wait)
+
+
+def ruled(step: Edit) -> Edit:
+    return replace(step, rule_roles=("Tool",))
+
+
+def end(state: str) -> Edit:
+    return Edit(revision=0, end=state, level=MEDIUM, seen_at=NOW)
+
+
+TOOL = edit("Tool")
+OTHER = edit("Other")
+UNKNOWN = edit()
+EXPOSURE = edit("Tool", level=CRITICAL)
+DEPLOY = end("overwritten")
+REVERT = end("reverted")
+ACCEPT = end("accepted")
+
+
+class Sender:
+    """A listed stack or a fleet, whose stacks have one finding each."""
+
+    def __init__(self, **situation: Any) -> None:
+        self.situation = Situation(now=NOW, **situation)
+        self.sent = SentRecord()
+        self.histories: dict[StackId, FindingHistory] = {
+            stack: make_history(make_finding(key=stack.name, state=FindingState.NEW), stack=stack.name)
+            for stack in (A, B)
+        }
+
+    def wait(self, **duration: float) -> None:
+        self.situation = replace(
+            self.situation, now=shift_timestamp(self.situation.now, timedelta(**duration))
+        )
+
+    def add(self, step: Edit, stack: StackId = A, **fields: Any) -> None:
+        self.wait(minutes=10)
+        finding = change_finding(self.histories[stack].findings[0], level=step.level, **fields)
+        number = finding.revisions.number + 1
+        step = replace(step, revision=number, seen_at=self.situation.now)
+        if step.digest:
+            step = replace(step, digest=str(number))
+            finding = replace(finding, state=FindingState.CHANGED, digest=step.digest)
+            finding = add_value(finding, finding)
+        else:
+            finding = add_end(replace(finding, state=FindingState(step.end or "resolved")))
+        edits = (*finding.revisions.edits, step)[-MAX_EDITS:]
+        self.change(stack, findings=[replace(finding, revisions=replace(finding.revisions, edits=edits))])
+
+    def confirm(self, revision: int, step: Edit) -> None:
+        """Give a pending edit of stack A its final author."""
+        (finding,) = self.histories[A].findings
+        edits = list(finding.revisions.edits)
+        edits[revision - 1] = replace(
+            edits[revision - 1], author=step.author, is_pending=False, can_wait=False
+        )
+        self.change(A, findings=[replace(finding, revisions=replace(finding.revisions, edits=tuple(edits)))])
+
+    def change(self, stack: StackId, **fields: Any) -> None:
+        self.histories[stack] = self.histories[stack].model_copy(update=fields)
+
+    def deliver(self, failing: Route | None = None) -> str:
+        """Return the outcome of each update, joined with `+`."""
+        now = self.situation.now
+        routes = self.situation.routes
+        updates = [u for h in self.histories.values() for u in list_updates(h, now, h.owner, routes)]
+        decision = decide(updates, self.sent, self.situation)
+        messages = [message for message in decision.messages if message.route is not failing]
+        quiet = [*decision.silent, *decision.deferred]
+        alerted = [(update, message.grouping) for message in messages for update in message.updates]
+        recorded = [*alerted, *((update, update.alert_record.grouping) for update in quiet)]
+        for stack, history in self.histories.items():
+            own = [pair for pair in recorded if pair[0].stack == stack]
+            self.histories[stack] = record_updates(history, own, (), has_chat=Route.CHAT in routes)
+        self.sent = record_messages(self.sent, messages, quiet, now, is_fleet=bool(self.situation.fleet))
+        return "+".join(
+            ["alert"] * len(alerted) + ["digest"] * len(decision.deferred) + ["wait"] * len(decision.held)
+        )
+
+    def scan(self, *steps: Edit, stack: StackId = A, **fields: Any) -> str:
+        outcomes = []
+        for step in steps:
+            self.add(step, stack, **fields)
+            outcomes.append(self.deliver())
+        return " ".join(outcomes)
+
+
+SEQUENCES = {
+    "critical": ([EXPOSURE, EXPOSURE], "alert alert"),
+    "no longer critical": ([TOOL, EXPOSURE, TOOL], "alert alert alert"),
+    "another role under a rule": ([ruled(OTHER), ruled(OTHER)], "alert alert"),
+    "the rule's role above its severity": ([ruled(TOOL), ruled(TOOL)], "alert digest"),
+    "pending under a rule": ([ruled(late(UNKNOWN))], "wait"),
+    "another role's event under a rule": ([ruled(late(OTHER))], "alert"),
+    "two authors": ([TOOL, OTHER, TOOL, OTHER], "alert alert digest digest"),
+    "unknown is an author": ([TOOL, UNKNOWN, UNKNOWN], "alert alert digest"),
+    "no lookup is unknown": ([UNKNOWN, replace(UNKNOWN, author=None)], "alert digest"),
+    "one of two writers is new": ([TOOL, edit("Tool", "Other"), OTHER], "alert alert digest"),
+    "unread records": ([TOOL, edit("Tool", has_gaps=True)], "alert alert"),
+    "alternating severity": ([TOOL, high(TOOL), TOOL, high(TOOL)], "alert alert digest digest"),
+    "own undo": ([TOOL, undo(TOOL), TOOL, undo(TOOL)], "alert alert digest digest"),
+    "end after a digest": ([TOOL, TOOL, DEPLOY], "alert digest alert"),
+    "deploy": ([TOOL, DEPLOY, TOOL, TOOL, DEPLOY], "alert alert digest digest digest"),
+    "revert": ([TOOL, REVERT, TOOL], "alert alert alert"),
+    "revert in a digest": ([TOOL, DEPLOY, TOOL, REVERT, TOOL], "alert alert digest digest alert"),
+    "another author's undo": ([TOOL, DEPLOY, TOOL, undo(OTHER), TOOL], "alert alert digest alert alert"),
+    "undo and then a value": ([TOOL, undo(OTHER), OTHER], "alert alert alert"),
+    "overwrite at high": ([high(TOOL), high(OTHER), high(OTHER), high(TOOL)], "alert alert digest alert"),
+    "milder overwrite of a high value": ([high(TOOL), OTHER, high(TOOL)], "alert alert alert"),
+    "another author after a deploy": (
+        [high(TOOL), high(DEPLOY), high(OTHER), high(TOOL)],
+        "alert alert alert digest",
+    ),
+    "acceptance": ([TOOL, DEPLOY, TOOL, ACCEPT], "alert alert digest digest"),
+    "acceptance at high": (list(map(high, [TOOL, DEPLOY, TOOL, ACCEPT])), "alert alert digest alert"),
+    "pending first author": ([late(UNKNOWN), late(UNKNOWN)], "alert wait"),
+    "pending is not unknown": ([UNKNOWN, late(UNKNOWN, can_wait=False)], "alert alert"),
+    "pending known author": ([TOOL, late(TOOL)], "alert wait"),
+    "pending new author": ([TOOL, late(OTHER)], "alert alert"),
+    "pending at another severity": ([TOOL, high(late(UNKNOWN))], "alert alert"),
+    "pending undo": ([TOOL, undo(late(UNKNOWN))], "alert alert"),
+}
+
+
+@pytest.mark.parametrize("fleet", ["", "all"])
+@pytest.mark.parametrize(("steps", "outcomes"), SEQUENCES.values(), ids=SEQUENCES)
+def test_sequence(steps: list[Edit], outcomes: str, fleet: str) -> None:
+    assert Sender(fleet=fleet).scan(*steps) == outcomes
+
+
+@pytest.mark.parametrize(
+    ("level", "steps", "outcomes"),
+    [
+        (HIGH, [TOOL, undo(OTHER), late(OTHER)], "digest digest wait"),
+        (HIGH, [high(TOOL), OTHER], "alert alert"),
+        (CRITICAL, [high(TOOL), high(ACCEPT)], "digest alert"),
+        (CRITICAL, [ruled(OTHER), EXPOSURE], "alert alert"),
+    ],
+)
+def test_digest_below(level: SeverityLevel, steps: list[Edit], outcomes: str) -> None:
+    assert Sender(settings=AlertSettings(digest_below=level)).scan(*steps) == outcomes
+
+
+@pytest.mark.parametrize(
+    "situation",
+    [{"manual_stacks": {A}}, {"settings": AlertSettings(every_scan=(MEDIUM,))}, {"is_saved": False}],
+)
+def test_known_author_still_alerts(situation: dict[str, Any]) -> None:
+    assert Sender(**situation).scan(TOOL, TOOL) == "alert alert"
+
+
+def test_author_is_known_for_30_days_after_its_last_edit() -> None:
+    sender = Sender()
+    for days, outcome in ((0, "alert"), (29, "digest"), (29, "digest"), (30, "alert")):
+        sender.wait(days=days)
+        assert sender.scan(TOOL) == outcome
+
+
+def test_oldest_author_is_forgotten_when_the_record_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("driftwarden.notifications.known_authors.MAX_ENTRIES", 1)
+    assert Sender().scan(TOOL, OTHER, OTHER, TOOL) == "alert alert digest alert"
+
+
+def test_digest_makes_no_author_known() -> None:
+    sender = Sender(settings=AlertSettings(digest_below=HIGH))
+    sender.scan(TOOL)
+    sender.situation = replace(sender.situation, settings=AlertSettings())
+    assert sender.scan(TOOL) == "alert"
+
+
+@pytest.mark.parametrize("first", [TOOL, late(TOOL)])
+def test_inventory_is_immediate_and_makes_no_author_known(first: Edit) -> None:
+    sender = Sender(fleet="all", initial_stacks={A}, settings=AlertSettings(digest_below=HIGH))
+    assert sender.scan(first, is_initial=True) == "alert"
+    sender.confirm(1, TOOL)
+    sender.situation = replace(sender.situation, settings=AlertSettings())
+    assert sender.scan(TOOL) == "alert"
+
+
+@pytest.mark.parametrize(
+    ("step", "first", "second", "outcome"),
+    [
+        (TOOL, {}, {}, "digest"),
+        (high(TOOL), {}, {}, "alert"),
+        (TOOL, {}, {"type": "AWS::SNS::Topic"}, "alert"),
+        (TOOL, {"path": "Variables.A"}, {"path": "Variables.B"}, "alert"),
+        (
+            edit("Tool", level=LOW),
+            {"path": "Tags.A"},
+            {"path": "Tags.A", "type": "AWS::SNS::Topic"},
+            "digest",
+        ),
+    ],
+)
+def test_same_author_in_another_stack(
+    step: Edit, first: dict[str, Any], second: dict[str, Any], outcome: str
+) -> None:
+    sender = Sender(fleet="all")
+    sender.scan(step, **first)
+    assert sender.scan(step, stack=B, **second) == outcome
+
+
+def test_each_owner_gets_the_first_alert() -> None:
+    sender = Sender(fleet="all")
+    sender.change(B, owner="data")
+    assert [sender.scan(TOOL), sender.scan(TOOL, stack=B)] == ["alert", "alert"]
+
+
+def test_changes_of_one_run_are_judged_by_the_authors_before_it() -> None:
+    sender = Sender(fleet="all")
+    sender.add(TOOL, B)
+    assert sender.scan(TOOL) == "alert+alert"
+
+
+@pytest.mark.parametrize("route", [Route.TOPIC, Route.CHAT])
+def test_route_that_missed_the_first_alert_gets_it_later(route: Route) -> None:
+    sender = Sender(routes=(Route.TOPIC, Route.CHAT))
+    sender.add(TOOL)
+    assert [sender.deliver(failing=route), sender.deliver()] == ["alert", "alert"]
+    assert sender.scan(TOOL) == "digest+digest"
+
+
+@pytest.mark.parametrize(
+    "unsent", [[OTHER], [REVERT], [OTHER, *[TOOL] * MAX_EDITS]], ids=["new author", "revert", "too many"]
+)
+def test_known_authors_value_hides_no_unsent_change(unsent: list[Edit]) -> None:
+    sender = Sender()
+    sender.scan(TOOL, DEPLOY, TOOL)
+    for step in unsent:
+        sender.add(step)
+    assert sender.scan(TOOL) == "alert"
+
+
+@pytest.mark.parametrize(("author", "outcome"), [(TOOL, "digest"), (OTHER, "alert"), (UNKNOWN, "alert")])
+def test_waiting_edit_is_judged_by_its_final_author(author: Edit, outcome: str) -> None:
+    sender = Sender()
+    sender.scan(TOOL, late(UNKNOWN))
+    sender.confirm(2, author)
+    assert sender.deliver() == outcome
+
+
+@pytest.mark.parametrize("step", [late(TOOL), ruled(late(TOOL))])
+def test_wait_ends_after_an_hour(step: Edit) -> None:
+    sender = Sender()
+    sender.scan(TOOL, step)
+    sender.wait(hours=1)
+    assert sender.deliver() == "alert"
+
+
+def test_pending_edit_does_not_hold_the_one_before_it() -> None:
+    sender = Sender()
+    sender.scan(TOOL, late(TOOL))
+    sender.confirm(2, TOOL)
+    assert [sender.scan(late(TOOL)), sender.deliver()] == ["digest+wait", "wait"]
+
+
+@pytest.mark.parametrize(("ending", "outcome"), [(DEPLOY, "digest"), (REVERT, "alert")])
+def test_author_is_learned_after_its_alert_unless_reverted(ending: Edit, outcome: str) -> None:
+    sender = Sender()
+    sender.scan(late(UNKNOWN), ending)
+    sender.confirm(1, TOOL)
+    assert sender.scan(TOOL) == outcome
+
+
+@pytest.mark.parametrize(("author", "outcome"), [(TOOL, "digest"), (OTHER, "alert")])
+def test_undo_is_judged_after_its_alert(author: Edit, outcome: str) -> None:
+    sender = Sender()
+    sender.scan(TOOL, undo(late(UNKNOWN)))
+    sender.confirm(2, author)
+    assert [sender.deliver(), sender.scan(TOOL)] == ["", outcome]
+
+
+@pytest.mark.parametrize(
+    ("short_lived", "level", "outcome"),
+    [({A}, MEDIUM, "digest+digest"), ({A}, HIGH, "alert+alert"), ((), MEDIUM, "alert+alert")],
+)
+def test_deleted_stack(short_lived: set[StackId], level: SeverityLevel, outcome: str) -> None:
+    sender = Sender(fleet="all", short_lived=short_lived)
+    sender.scan(replace(TOOL, level=level))
+    sender.change(A, destroyed_at=NOW, pending_notices=[Notice(kind="stackDestroyed", message="It is gone.")])
+    assert sender.scan(replace(end("removed"), level=level), remains_live=True) == outcome
