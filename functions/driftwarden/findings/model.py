@@ -191,6 +191,7 @@ class TrackedFinding:
             kind=self.kind,
             severity=Severity(level=self.level, reason=self.assessment.reason, rule=self.assessment.rule),
             revertible=self.assessment.revertible,
+            rule_roles=self.assessment.rule_roles,
             status=self.status,
         )
 

@@ -50,14 +50,19 @@ def format_ignore_rule(
     return lines
 
 
-def format_author_rule(stack: str, logical_id: str, path: str, role: str, reason: str) -> list[str]:
-    """Return the TOML lines of a rule that hides the values that a role writes at a printed path."""
+def format_author_rule(
+    stack_pattern: str, finding: Finding, role: str, level: SeverityLevel, reason: str
+) -> list[str]:
+    """Return the TOML lines of a rule that hides a role's values at a finding's path, up to `level`."""
+    if level is SeverityLevel.CRITICAL:
+        level = SeverityLevel.HIGH  # Such a rule never hides a critical value.
     return [
         "[[ignore]]",
-        f"stack = {_quote(glob.escape(stack))}",
-        f"logical_id = {_quote(glob.escape(logical_id))}",
-        f"path = {_quote(path)}",
+        f"stack = {_quote(stack_pattern)}",
+        f"logical_id = {_quote(glob.escape(finding.logical_id))}",
+        f"path = {_quote(format_path(finding.path))}",
         f"by = {_quote(role)}",
+        f"max_severity = '{level}'",
         f"reason = {_quote(reason)}",
     ]
 

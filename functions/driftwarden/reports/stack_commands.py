@@ -104,12 +104,15 @@ class StackCommands:
         return ""
 
     def can_ignore(self, finding: Finding) -> bool:
-        """Return whether to offer `ignore`."""
-        return bool(finding.path) and not finding.severity.is_leaked_key
+        """Return whether to offer `ignore`. Where a rule names a role, anyone else may be an intruder."""
+        is_by_named_role = finding.status and finding.status.tool_role in finding.rule_roles
+        if finding.rule_roles and not is_by_named_role:
+            return False
+        return _can_suppress(finding)
 
     def can_accept(self, finding: Finding) -> bool:
         """Return whether to offer `accept`."""
-        return self.can_ignore(finding) and not self.failed_status
+        return _can_suppress(finding) and not self.failed_status
 
     def can_keep(self, finding: Finding) -> bool:
         """Return whether to offer `keep`."""
@@ -198,7 +201,7 @@ class StackCommands:
             "If it is intended, update the template, or accept it",
             self.format_suppress_command("accept", finding),
         )
-        if self.account:  # `ignore` needs the results of a scanner.
+        if self.account and self.can_ignore(finding):  # `ignore` needs the results of a scanner.
             yield NextStep(
                 "If a tool keeps making this change", self.format_suppress_command("ignore", finding)
             )
@@ -244,6 +247,10 @@ class StackCommands:
             words += ["--undeclared", "ignore"]
         words += ["--stack-region", self.ref.region, *SOURCE_ADVICE[self.ref.source].options, *self.options]
         return format_cli_command(self.deployment, *words)
+
+
+def _can_suppress(finding: Finding) -> bool:
+    return bool(finding.path) and not finding.severity.is_leaked_key
 
 
 def _format_name(finding: Finding) -> str:

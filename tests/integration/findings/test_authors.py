@@ -13,6 +13,7 @@ import pytest
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.findings.authors import MAX_EDITS
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
@@ -378,14 +379,39 @@ class TestIgnoreCommand:
         assert command[2:4] == ["--by", "Release"]
         return command
 
-    def test_one_command_covers_all_paths_of_the_role(self, shop: Shop, command: list[str]) -> None:
-        shop.scale(1)
-        shop.run()
-        result = run(*command, "--yes")
-        assert result.out.count("role Release (confirmed)") == 2
-        rules = shop.account.objects["ignore.toml"].decode()
-        assert re.findall("path = '(.*)'", rules) == ["TaskDefinition", "Environment.Variables.GIT_SHA"]
+    def test_command_writes_one_rule(self, shop: Shop, command: list[str]) -> None:
+        assert run(*command, "--yes").out.count("role Release (confirmed)") == 1
+        (rule,) = parse_rules(shop.account.objects["ignore.toml"].decode())
+        assert (rule.stack, rule.logical_id, rule.path) == ("Web", "Service", ("TaskDefinition",))
         assert "already has" in run(*command, "--yes").out
+
+    def test_stack_pattern_widens_the_rule(self, shop: Shop, command: list[str]) -> None:
+        assert "must match" in run(*command, "--stack", "Api*", "--yes").err
+        assert "Add --by" in run(*command[:2], "--stack", "W*", "--reason", "fine").err
+        run(*command, "--stack", "W*", "--yes")
+        assert b"stack = 'W*'" in shop.account.objects["ignore.toml"]
+
+    def test_rule_has_the_severity_of_the_roles_value(self, shop: Shop) -> None:
+        shop.scale(1)
+        command = find_command(shop.run(), "ignore")
+        shop.scale(0, "Intruder")
+        assert shop.run().startswith("HIGH")
+        assert "max_severity = 'medium'" in run(*command, "--yes").out
+
+    @pytest.mark.parametrize(("role", "is_offered"), [("Scheduler", True), ("Intruder", False)])
+    def test_only_the_role_of_a_rule_is_offered(self, shop: Shop, role: str, is_offered: bool) -> None:
+        shop.scale(1)
+        command = find_command(shop.run(), "ignore")
+        run(*command, "--yes")
+        shop.scan()
+        shop.scale(0, role)
+        text = shop.run()
+        assert "driftwarden accept" in text
+        assert ("driftwarden ignore" in text) is is_offered
+        if not is_offered:
+            details = run("explain", command[1], "--verbose").out
+            assert "driftwarden ignore" not in details
+            assert "[[ignore]]" not in details
 
     def test_pasted_command_does_not_trust_a_later_writer(self, shop: Shop, command: list[str]) -> None:
         shop.release(66, "Intruder")
@@ -400,13 +426,13 @@ class TestIgnoreCommand:
         shop.scan()
         assert command[1] not in run("status").out
         shop.release(3)
-        assert run("drift", "Web", "Api", "--source", "cloudformation").status == 0
+        assert run("drift", "Web", "--source", "cloudformation").status == 0
 
     def test_only_a_revert_by_id_changes_the_path(self, shop: Shop, command: list[str]) -> None:
-        run(*command, "--yes")
+        finding_id = compute_finding_id(API, "Function", "Environment.Variables.GIT_SHA")
+        run("ignore", finding_id, *command[2:], "--yes")
         revert = ("drift", "Api", "--source", "cloudformation", "--revert", "--dry-run")
         assert "1 resource" not in run(*revert).out.partition("plan")[2]
-        finding_id = compute_finding_id(API, "Function", "Environment.Variables.GIT_SHA")
         by_id = run(*revert, "--only", finding_id).out
         assert "1 resource" in by_id.partition("plan")[2]
         assert "KEPT" not in by_id

@@ -86,12 +86,11 @@ class Month:
         self.account.run_fleet(executionInput=schedule, **self._fleet.fields)
 
     def _paste_commands(self) -> None:
-        """For each of the team's tools, paste the first command that the unread emails offer."""
+        """Paste each command that the unread emails offer for one of the team's tools."""
         unread = "\n".join(alert["text"] for alert in self.alerts[self._read_count :])
         self._read_count = len(self.alerts)
-        for role in team.TOOLS:
-            command = next((text for text in _COMMAND.findall(unread) if role in text), None)
-            if command:
+        for command in _COMMAND.findall(unread):
+            if any(role in command for role in team.TOOLS):
                 arguments = shlex.split(command, comments=True)
                 result = invoke_cli_without_capsys(*arguments, "--yes", "--control-bucket", "control")
                 assert result.status == 0, result.output

@@ -83,7 +83,7 @@ def _list_leading_steps(outline: Outline, deployment: str) -> list[NextStep]:
                 scope += f". They apply only to stack {stack.name}"
             steps.insert(0, NextStep(scope))
     is_tag = finding.is_open and finding.level is SeverityLevel.LOW and finding.path.startswith("Tags.")
-    if is_tag and outline.is_grouped:
+    if is_tag and outline.is_grouped and not finding.assessment.rule_roles:
         arguments = ("ignore", finding_id, "--all-stacks", "--reason", "added by another tool")
         steps.append(NextStep("Ignore this tag everywhere", format_cli_command(deployment, *arguments)))
     return steps

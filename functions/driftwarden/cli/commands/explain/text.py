@@ -177,6 +177,8 @@ def _format_authors(details: ResourceDetails) -> Iterator[str]:
 
 
 def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
+    # Where a rule names a role, these rules would hide everyone else's edits too.
+    findings = [finding for finding in findings if not finding.rule_roles]
     if findings:
         yield "# If another tool makes a change, add its rule to ignore.toml (docs/guides/ignore-rules.md)."
     for finding in findings[:_MAX_RULES]:

@@ -24,6 +24,7 @@ class IgnoreOptions(ScannerDataOptions):
     finding_id: str
     reason: str
     by: str
+    stack_pattern: str
     all_stacks: bool
     withdraw: bool
     yes: bool
@@ -32,7 +33,11 @@ class IgnoreOptions(ScannerDataOptions):
         if self.withdraw and (self.reason or self.all_stacks or self.by):
             raise UsageError("--withdraw cannot be combined with --reason, --by or --all-stacks.")
         if self.by and self.all_stacks:
-            raise UsageError("--by already covers every stack that the role changes. Leave out --all-stacks.")
+            raise UsageError(
+                "--by cannot be combined with --all-stacks. To widen its rule, use --stack PATTERN."
+            )
+        if self.stack_pattern and not self.by:
+            raise UsageError("--stack widens the rule of --by. Add --by, or use --all-stacks.")
         if not self.withdraw and not self.rule_reason.strip():
             raise UsageError("Say why the change is expected, with --reason.")
 
@@ -56,8 +61,13 @@ class IgnoreOptions(ScannerDataOptions):
 @click.option(
     "--reason", default="", help="Why the edit is expected. Required, except with --by or --withdraw."
 )
+@click.option("--by", default="", metavar="ROLE", help="Hide only this role's values of this property.")
 @click.option(
-    "--by", default="", metavar="ROLE", help="Hide only this role's values, at all paths that it changes."
+    "--stack",
+    "stack_pattern",
+    default="",
+    metavar="PATTERN",
+    help="With --by, cover all matching stacks, as in 'pr-*'.",
 )
 @click.option("--all-stacks", is_flag=True, help="Apply the rule to every stack.")
 @click.option("--withdraw", is_flag=True, help="Remove the ignore rules that hide the finding.")
@@ -73,8 +83,8 @@ def ignore(options: IgnoreOptions) -> int:
     of this property, up to that severity. For a high or critical one, it hides only this value. With
     --all-stacks, it covers every resource of that type, or of all types for a low or medium tag.
 
-    For a pipeline or a scheduler, use --by with the name or ARN of its role. Anyone else's edit of the same
-    properties then still alerts, and so does a critical value.
+    For a pipeline or a scheduler, use --by with the name or ARN of its role. Anyone else's edit then still
+    alerts, and so does a more severe or critical value.
     """
     from driftwarden.cli.commands.ignore.run import run_ignore
 

@@ -12,7 +12,6 @@ from functools import cache, partial
 from itertools import chain
 from typing import Final
 
-from driftwarden.cli.commands.ignore.author import is_written_by
 from driftwarden.cli.lookup.findings import StoredFinding
 from driftwarden.cli.output.table import format_table
 from driftwarden.cli.session import CommandSession, StateLocation
@@ -21,6 +20,7 @@ from driftwarden.core.formatting.paths import matches_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, ResourceState, SeverityLevel, SourceKind, StackId
+from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_matches
 from driftwarden.findings.history import FindingHistory
@@ -78,7 +78,7 @@ def _find_matches(
     """Return the findings that the rules match, also in the stacks that use another rule file."""
 
     def search(stack: StackId) -> list[StoredFinding]:
-        history = load_history_or_warn(session, bucket, stack)
+        history = _load_history_or_warn(session, bucket, stack)
         if history.destroyed_at:
             return []
 
@@ -137,6 +137,14 @@ def hides_finding(rule: IgnoreRule, stored: StoredFinding) -> bool:
     return False
 
 
+def is_written_by(stored: StoredFinding, role: str) -> bool:
+    """Return whether a rule with `by = role` hides the finding's value, once its author is confirmed."""
+    tracked = stored.tracked
+    if tracked is None:
+        return False
+    return tracked.tool_role == shorten_role(role, stored.stack.account)
+
+
 def _print_matches(session: CommandSession, matches: Sequence[StoredFinding], effect: str) -> None:
     levels = format_levels(item.tracked.level for item in matches if item.tracked) or "none"
     stacks = len({item.stack for item in matches})
@@ -170,7 +178,7 @@ def locate_rules(stored: StoredFinding) -> StateLocation | None:
     return stored.state_location
 
 
-def load_history_or_warn(session: CommandSession, bucket: ReportBucket, stack: StackId) -> FindingHistory:
+def _load_history_or_warn(session: CommandSession, bucket: ReportBucket, stack: StackId) -> FindingHistory:
     """Return the finding history of a stack. One that is unreadable counts as empty, with a warning."""
     stored = load_history(bucket, stack)
     if stored.error:

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import glob
 from dataclasses import replace
-from functools import partial
+from fnmatch import fnmatchcase
 
 from driftwarden.cli.commands.ignore import IgnoreOptions
-from driftwarden.cli.commands.ignore.author import ChangedPath, is_written_by, iter_changed_paths
 from driftwarden.cli.commands.ignore.matches import (
     hides_finding,
-    load_history_or_warn,
-    locate_rules,
+    is_written_by,
     print_effect_of_adding,
     print_effect_of_removing,
 )
@@ -21,20 +19,15 @@ from driftwarden.cli.lookup.rule_file import get_rule_file_body, open_rule_file,
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.advice import format_stack_command
-from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.finding_ids import complete_id, require_full_id
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SourceKind
+from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.rule_file import parse_rule_file
 from driftwarden.reports.rule_text import format_author_rule, format_ignore_rule, remove_ignore_rules
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.latest import load_latest_report
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.control import ControlStore
 
 
@@ -73,9 +66,10 @@ def run_ignore(options: IgnoreOptions) -> int:
         print_change(session, old, new)
         print_effect_of_removing(session, bucket, changed, target)
     else:
-        new = _add_rules(old, rules, _format_rules(session, options, bucket, target, finding), control)
+        table = "\n".join([*_format_rule(session, options, target, finding), ""])
+        new = (old.rstrip() + b"\n\n").lstrip() + table.encode()
         changed = _parse_ignore_rules(new, control)[len(rules) :]
-        if not changed:
+        if _normalize(changed[0]) in map(_normalize, rules):
             session.out.print_line(f"{control.ignore_rules_uri} already has this rule.")
             return SUCCESS
         print_change(session, old, new)
@@ -89,72 +83,44 @@ def run_ignore(options: IgnoreOptions) -> int:
     return SUCCESS
 
 
-def _format_rules(
-    session: CommandSession,
-    options: IgnoreOptions,
-    bucket: ReportBucket,
-    target: StoredFinding,
-    finding: Finding,
-) -> list[list[str]]:
-    """Return the TOML lines of each rule that the options ask for."""
-    if options.by:
-        return [
-            format_author_rule(history.stack, tracked.logical_id, tracked.path, role, options.rule_reason)
-            for history, tracked, role in _list_changed_paths(session, options, bucket, target)
-        ]
+def _format_rule(
+    session: CommandSession, options: IgnoreOptions, target: StoredFinding, finding: Finding
+) -> list[str]:
+    """Return the TOML lines of the rule that the options ask for."""
     if options.all_stacks:
-        return [format_ignore_rule(None, finding, options.rule_reason)]
-    return [format_ignore_rule(target.stack.name, finding, options.rule_reason)]
+        return format_ignore_rule(None, finding, options.rule_reason)
+    name = target.stack.name
+    if not options.by:
+        return format_ignore_rule(name, finding, options.rule_reason)
 
-
-def _list_changed_paths(
-    session: CommandSession, options: IgnoreOptions, bucket: ReportBucket, target: StoredFinding
-) -> list[ChangedPath]:
-    """Return the finding's path, and the others that the role changes in stacks with the same rule file."""
     try:
-        role = parse_role(options.by)
+        role = shorten_role(parse_role(options.by), target.stack.account)
     except ValueError as error:
         raise UsageError(f"--by: {error}.") from None
-    account = target.stack.account
-    paths = []
-    if target.history and target.tracked:
-        paths.append(ChangedPath(target.history, target.tracked, shorten_role(role, account)))
-        if target.tracked.is_open and not is_written_by(target, role):
-            author = escape_controls(target.tracked.author_description)
-            session.out.warn(
-                f"the rule does not hide the finding's present {target.tracked.level} value. "
-                f"Its author: {author}."
-            )
-
-    histories = map_concurrently(
-        partial(load_history_or_warn, session, bucket), bucket.list_stacks(HISTORIES)
-    )
-    by_stack = group_by(iter_changed_paths(histories, role, account), lambda path: path.history.stack_id)
-    for stack, found in by_stack.items():
-        other = StoredFinding(stack, found[0].history, load_latest_report(bucket, stack), found[0].finding)
-        if locate_rules(other) == locate_rules(target):
-            paths += found
-        else:
-            session.out.warn(
-                f"the role also changes {stack.description}, which uses another rule file. "
-                f"Repeat the command for {other.id}."
-            )
-    return paths
+    pattern = options.stack_pattern or glob.escape(name)
+    if not fnmatchcase(name, pattern):
+        raise UsageError(f"--stack: the pattern must match the finding's stack, {name}.")
+    if target.tracked and target.tracked.is_open and not is_written_by(target, role):
+        author = escape_controls(target.tracked.author_description)
+        session.out.warn(
+            f"the rule does not hide the finding's present {target.tracked.level} value. "
+            f"Its author: {author}."
+        )
+    level = _find_role_level(target, role) or finding.severity.highest_level
+    return format_author_rule(pattern, finding, role, level, options.rule_reason)
 
 
-def _add_rules(
-    body: bytes, rules: Sequence[IgnoreRule], tables: Sequence[list[str]], control: ControlStore
-) -> bytes:
-    """Return the file with each of the tables that none of its `rules` equals."""
-    known = [_normalize(rule) for rule in rules]
-    for lines in tables:
-        table = "\n".join([*lines, ""]).encode()
-        (rule,) = _parse_ignore_rules(table, control)
-        rule = _normalize(rule)
-        if rule not in known:
-            known.append(rule)
-            body = (body.rstrip() + b"\n\n").lstrip() + table
-    return body
+def _find_role_level(target: StoredFinding, role: str) -> SeverityLevel | None:
+    """Return the severity of a role's last value, if another has replaced it.
+
+    A command can be pasted hours after its alert. A worse value from that time must not widen the rule.
+    """
+    if target.tracked is None or is_written_by(target, role):
+        return None
+    for edit in reversed(target.tracked.revisions.edits):
+        if edit.possible_role == role and not edit.is_undo and edit.level is not SeverityLevel.CRITICAL:
+            return edit.level
+    return None
 
 
 def _normalize(rule: IgnoreRule) -> IgnoreRule:
