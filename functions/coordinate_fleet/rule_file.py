@@ -19,7 +19,7 @@ from driftwarden.findings.rules import RuleRecord
 from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.storage.keys import build_fleet_key
-from driftwarden.scan.evaluate.rule_changes import RuleChangeRecorder
+from driftwarden.scan.evaluate.rule_changes import ExclusionExtent, RuleChangeRecorder
 from driftwarden.state.control import open_control_store
 from runtime.function import logger, redactor
 
@@ -45,8 +45,8 @@ def record_rule_file(event: FleetEvent, environment: FleetEnvironment) -> RuleRe
 
 def _rate_exclusion(
     event: FleetEvent, environment: FleetEnvironment, exclusion: Exclusion
-) -> tuple[SeverityLevel, str]:
-    """Return the severity of a new exclusion, and a sentence about the stacks that it covers in any fleet."""
+) -> ExclusionExtent:
+    """Return the severity of a new exclusion, and the stacks that it covers in any fleet."""
     results = StoredResults(environment.bucket)
     precedence = Precedence(event.listed_stacks, (), environment.own_account)
     stacks = [s for s in results.modified if exclusion.matches(s) and not precedence.skips(s, None, "")]
@@ -57,6 +57,5 @@ def _rate_exclusion(
     is_critical = SeverityLevel.CRITICAL in levels or not all(row.updated_at for row in rows)
     counts = format_levels(levels) or "none"
     sentence = f"Scanned stacks that it covers: {len(rows):,}. Open findings: {counts}."
-    if is_critical:
-        return SeverityLevel.CRITICAL, sentence
-    return SeverityLevel.HIGH, sentence
+    level = SeverityLevel.CRITICAL if is_critical else SeverityLevel.HIGH
+    return ExclusionExtent(level, sentence, [row.stack_id for row in rows])

@@ -43,7 +43,7 @@ def send_run_alerts(
         is_manual: A person started the run.
     """
     now = sender.situation.now
-    sender.send_rule_changes()
+    sender.send_rule_changes(inventory.listed_at)
     claimed = claim_record(state, now, takes_over=True) or state
     owners = {row.stack_id: sender.stacks.find_owner(row.stack_id, row.owner) for row in rows}
 

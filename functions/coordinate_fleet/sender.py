@@ -63,13 +63,14 @@ class FleetSender:
         )
         self.stacks = StackUpdateLoader(inventory, self._context, cache(has_topic), now, self.errors.append)
 
-    def send_rule_changes(self) -> None:
-        """Deliver the notices in the records of all rule files."""
+    def send_rule_changes(self, run_started: str = "") -> None:
+        """Deliver the notices in the records of all rule files. A run also ends their earlier incidents."""
+        situation = replace(self.situation, fleet="", is_run=bool(run_started), run_started=run_started)
 
         def send(key: str) -> None:
             # The scan that next reads the file replaces a corrupt record.
             stored = locate_record(self._bucket, key, RuleRecord(uri="", changed_at="", rules={}), "").load()
-            self._report(deliver_shared(stored, replace(self.situation, fleet=""), self._context))
+            self._report(deliver_shared(stored, situation, self._context))
 
         try:
             map_concurrently(send, [entry["Key"] for entry in self._bucket.list_objects(RULE_RECORDS)])

@@ -7,7 +7,7 @@ groups their alerts.
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from driftwarden.aws.clients import get_default_clients
@@ -93,8 +93,12 @@ def _deliver_directly(
 
     # A scanner may not read its earlier reports, so this one stands in for them.
     sender = context.environment.create_sender(event, event.stack, lambda _: history, lambda _: scan.report)
+    # The scanners of all listed stacks share a rule file, and start at about the same time. One must not end
+    # the incident that another has just opened.
+    run_started = datetime.now(UTC) - timedelta(minutes=(event.scan_interval_minutes or 60) / 2)
+    shared_run = replace(situation, run_started=format_timestamp(run_started))
     shared_outcomes: list[DeliveryOutcome[Any]] = [
-        deliver_shared(file.stored, situation, sender) for file in rule_files if file.stored
+        deliver_shared(file.stored, shared_run, sender) for file in rule_files if file.stored
     ]
     account_outcome = _deliver_account(context, scan, situation, sender)
     updates = list_updates(history.record, situation.now, history.record.owner, sender.topics)

@@ -46,7 +46,7 @@ from scan_stack.context import ScanContext
 from scan_stack.inputs import build_inputs
 from scan_stack.nested import is_declared_by_parent
 from scan_stack.partial import ScanSkipped, postpone_if_deploying
-from scan_stack.rules import RecordedRules, record_rules
+from scan_stack.rules import RecordedRules, record_rules, record_trusted_accounts
 from scan_stack.selection import select_resources
 from scan_stack.session import create_resource_clients, create_state_clients
 
@@ -149,8 +149,10 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
     report = replace(report, warnings=(*report.warnings, *warnings))
     rules = record_rules(context, store.control, rule_file)
     inputs = build_inputs(context, state, rules)
+    document = build_report(context, report, is_partial=bool(selector))
+    rules, document = record_trusted_accounts(context, rules, document)
     return Comparison(
-        document=build_report(context, report, is_partial=bool(selector)),
+        document=document,
         owner=get_owner(context, state),
         inputs=replace(
             inputs,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from driftwarden.aws.clients import get_default_clients
@@ -11,6 +11,8 @@ from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.findings.store import StoredRecord, load_history
+from driftwarden.findings.trusted_accounts import build_trust_notices
+from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import build_corrupt_prefix
 from driftwarden.scan.evaluate.rule_changes import RuleChangeRecorder
 from driftwarden.state.control import ControlStore, open_control_store
@@ -55,6 +57,31 @@ def record_rules(
         return RecordedRules(file=file, stored=recorder.record(file))
     except DriftwardenError as error:
         return RecordedRules(file=file, errors=(log_error(error),))
+
+
+def record_trusted_accounts(
+    context: ScanContext, rules: RecordedRules, document: ScanReport
+) -> tuple[RecordedRules, ScanReport]:
+    """Queue a page for each entry of `trusted_accounts` that first lowers a critical finding.
+
+    The page goes into the file's record, which all stacks share. If that fails, it goes into the report,
+    because the next scan will not see the edit as new.
+    """
+    accounts = {account for finding in document.findings for account in finding.lowered_by}
+    if rules.stored:
+        accounts.difference_update(rules.stored.record.paged_accounts)
+    if not accounts:
+        return rules, document
+
+    notices = {}
+    try:
+        notices = build_trust_notices(load_history(context.bucket, context.stack).record, document)
+        if rules.stored:
+            stored = rules.stored.update(lambda record: record.add_trust_notices(notices))
+            return replace(rules, stored=stored), document
+    except DriftwardenError as error:
+        rules = replace(rules, errors=(*rules.errors, log_error(error)))
+    return rules, document.model_copy(update={"notices": [*document.notices, *notices.values()]})
 
 
 def load_control_rules(context: ScanContext, used: RecordedRules) -> RecordedRules:

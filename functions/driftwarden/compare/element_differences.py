@@ -12,7 +12,7 @@ from typing import Any
 
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import has_elements, index_elements
+from driftwarden.compare.elements import has_elements, index_elements, is_reordered
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.undeclared import UndeclaredFinder
 from driftwarden.core.answer import NO
@@ -33,7 +33,7 @@ def split_difference(differ: ResourceDiffer, live: Properties, whole: Difference
 
     expected_by_key = index_elements(prop, whole.expected)
     live_by_key = index_elements(prop, whole.live)
-    if expected_by_key is None or live_by_key is None:
+    if expected_by_key is None or live_by_key is None or is_reordered(prop, expected_by_key, live_by_key):
         return [whole]
 
     finder = UndeclaredFinder(differ, live)

@@ -27,6 +27,23 @@ def has_elements(prop: PropertyContext) -> bool:
     return prop.spec.element_key is not None or has_pairs(prop)
 
 
+def has_ordered_elements(prop: PropertyContext) -> bool:
+    """Return whether the elements have paths of their own, and their order matters too."""
+    return has_elements(prop) and prop.spec.kind is ComparisonKind.ORDERED
+
+
+def has_unordered_elements(prop: PropertyContext) -> bool:
+    """Return whether the elements have paths of their own, and their order does not matter."""
+    return has_elements(prop) and not has_ordered_elements(prop)
+
+
+def is_reordered(prop: PropertyContext, before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
+    """Return whether order matters, and two results of `index_elements` have their common keys in another."""
+    if not has_ordered_elements(prop):
+        return False
+    return [key for key in before if key in after] != [key for key in after if key in before]
+
+
 def has_pairs(prop: PropertyContext) -> bool:
     """Return whether a property holds the resource's tags or attributes."""
     return prop.is_named_property and (prop.is_resource_tags or prop.spec.kind is ComparisonKind.ATTRIBUTES)
@@ -86,7 +103,7 @@ def get_element(resource_type: str, root: Any, path: Path) -> Any:
     return get_value(root, path)
 
 
-def replace_element(resource_type: str, root: Any, path: Path, value: Any) -> Any:
+def replace_element(resource_type: str, root: Any, path: Path, value: Any, order: Any = ABSENT) -> Any:
     """Return a copy of `root` with one value or list element replaced.
 
     Args:
@@ -94,6 +111,7 @@ def replace_element(resource_type: str, root: Any, path: Path, value: Any) -> An
         root: All declared, expected or live properties of a resource.
         path: The path of a difference. A missing list or map is created.
         value: The new value; ABSENT removes it. A tag is converted to the format of the other tags.
+        order: The list that an element comes from. Where order matters, a new element gets its place there.
     """
     prop = get_property(resource_type, path[:-1])
     current = get_value(root, path[:-1])
@@ -112,9 +130,22 @@ def replace_element(resource_type: str, root: Any, path: Path, value: Any) -> An
 
     if is_value_only and value is not ABSENT:
         elements[key] = {"Key": key, "Value": value}
+    elif key not in elements and has_ordered_elements(prop):
+        elements = _insert_element(elements, key, value, list(index_elements(prop, order) or ()))
     else:
         elements[key] = value
     return replace_value(root, path[:-1], [item for item in elements.values() if item is not ABSENT])
+
+
+def _insert_element(elements: dict[str, Any], key: str, value: Any, order: list[str]) -> dict[str, Any]:
+    """Insert an element before the first one that follows it in `order`, or else at the end."""
+    following = []
+    if key in order:
+        following = order[order.index(key) :]
+    position = next((index for index, name in enumerate(elements) if name in following), len(elements))
+    items = list(elements.items())
+    items.insert(position, (key, value))
+    return dict(items)
 
 
 def iter_differing_elements(resource_type: str, before: Any, after: Any, path: Path = ()) -> Iterator[Path]:
@@ -129,7 +160,7 @@ def iter_differing_elements(resource_type: str, before: Any, after: Any, path: P
     for inner in iter_differing_paths(before, after, ()):
         prop = get_property(resource_type, (*path, *inner))
         old, new = (index_elements(prop, get_value(side, inner)) for side in (before, after))
-        if old is None or new is None:
+        if old is None or new is None or is_reordered(prop, old, new):
             yield prop.path
         else:
             for key in old | new:

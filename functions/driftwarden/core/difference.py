@@ -45,6 +45,7 @@ class Difference:
     seen_as_drift: bool = False
     trusted_roles: tuple[str, ...] = field(default=(), compare=False)
     rule_roles: tuple[str, ...] = field(default=(), compare=False)
+    lowered_by: tuple[str, ...] = field(default=(), compare=False)
     is_foreign: Answer = NO
     owner_stack: str = ""
     hides_values: bool = False

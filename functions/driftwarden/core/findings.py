@@ -108,6 +108,7 @@ class Finding:
         trusted_roles: The roles for which a rule with `by` would hide it.
         rule_roles: The roles of the rules with `by` for its path, whatever its value and severity. Empty if
             anything but such a rule hides it.
+        lowered_by: The entries of `trusted_accounts` without which it would be critical.
         status: Its age and attribution. Set when a scanner publishes the report.
         evidence: Set if the scan had the finding history.
     """
@@ -128,6 +129,7 @@ class Finding:
     awaits_deployment: bool = False
     trusted_roles: tuple[str, ...] = field(default=(), compare=False)
     rule_roles: tuple[str, ...] = field(default=(), compare=False)
+    lowered_by: tuple[str, ...] = field(default=(), compare=False)
     status: FindingStatus | None = None
     evidence: Evidence | None = field(default=None, compare=False, repr=False)
 

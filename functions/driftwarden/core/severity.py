@@ -8,6 +8,8 @@ from typing import Final
 
 LEAKED_KEY_RULE: Final = "A-LEAK"
 """The rule for AWS's quarantine policy. Its findings are never reverted."""
+FOREIGN_ACCOUNT_RULE: Final = "A-ACCOUNT"
+"""The rule that does not apply to `trusted_accounts`."""
 
 
 class SeverityLevel(StrEnum):

@@ -87,6 +87,7 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
             revertible=finding.revertible,
             awaits_deployment=finding.awaits_deployment,
             rule_roles=finding.rule_roles,
+            lowered_by=finding.lowered_by,
         ),
         evidence=_convert_evidence(finding, document),
     )

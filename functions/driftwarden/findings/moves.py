@@ -2,7 +2,8 @@
 
 A finding's key is derived from its logical id and path, and its digest from its redacted value. Both can
 change while nothing changes in AWS, for example when a deploy turns a value into a secret. The scan
-recognizes such a finding, and names the stored one in `evidence.previous_key`.
+recognizes such a finding, and names the stored one in `evidence.previous_key`. If a list is now reported
+by element, several findings name the same one.
 """
 
 from __future__ import annotations
@@ -11,11 +12,12 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.findings.digests import has_redacted_value, identify_value
+from driftwarden.findings.digests import digest_live_value, has_redacted_value, identify_value
 from driftwarden.findings.handover import close_continued
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.revisions import restate_value
+from driftwarden.findings.sent import SentAlert, SentRecord
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.references import MASK
 
@@ -29,48 +31,67 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
 
     findings = {finding.key: finding for finding in history.findings}
     moved = {}
+    sent = history.sent
     for old in history.findings:
-        if old.key in reported:
-            new = _move(old, reported[old.key], document)
-            moved[new.key] = new
-            note = f"it continues on {new.logical_id} under another id"
-            findings[old.key] = close_continued(old, note, document.finished_at)
+        if old.key not in reported:
+            continue
+        new, *others = (_move(old, finding, document) for finding in reported[old.key])
+        moved[new.key] = new
+        note = f"it continues on {new.logical_id} under another id"
+        findings[old.key] = close_continued(old, note, document.finished_at)
+        for other in others:
+            revisions = replace(other.revisions, id=digest_live_value([other.key, old.revisions.id])[:12])
+            moved[other.key] = replace(other, revisions=revisions)
+            sent = _copy_last_alerts(sent, old.revisions.id, revisions.id)
     # A finding that kept its key replaces its closed copy.
     findings.update(moved)
 
     suppressed = []
     fingerprints = {}
     for old in history.suppressed:
-        new = old
-        if old.key in reported:
-            new = _move(old, reported[old.key], document)
-        suppressed.append(new)
-        fingerprints[old.fingerprint] = new.fingerprint
+        continued = [_move(old, finding, document) for finding in reported.get(old.key, ())] or [old]
+        suppressed += continued
+        fingerprints[old.fingerprint] = [new.fingerprint for new in continued]
 
     notices = []
     for notice in history.active_notices:
-        fingerprint = fingerprints.get(notice.fingerprint, notice.fingerprint)
-        notices.append(notice.model_copy(update={"fingerprint": fingerprint}))
+        for fingerprint in fingerprints.get(notice.fingerprint, [notice.fingerprint]):
+            notices.append(notice.model_copy(update={"fingerprint": fingerprint}))
 
-    return history.model_copy(
-        update={"findings": list(findings.values()), "suppressed": suppressed, "active_notices": notices}
+    update = {
+        "findings": list(findings.values()),
+        "suppressed": suppressed,
+        "active_notices": notices,
+        "sent": sent,
+    }
+    return history.model_copy(update=update)
+
+
+def _copy_last_alerts(sent: SentRecord, source_id: str, target_id: str) -> SentRecord:
+    """Record the alerts about one finding for another too. An incident stays with the first."""
+
+    def copy(alerts: dict[str, SentAlert] | None) -> dict[str, SentAlert] | None:
+        if alerts is None or source_id not in alerts:
+            return alerts
+        return alerts | {target_id: replace(alerts[source_id], incident="")}
+
+    return sent.model_copy(
+        update={"alerts": copy(sent.alerts), "urgent": copy(sent.urgent), "chat": copy(sent.chat)}
     )
 
 
-def _index_by_previous_key(history: FindingHistory, document: ScanReport) -> dict[str, Finding]:
-    """Return the reported findings that continue a stored one, by the key of the stored one."""
-    reported = {}
-    for finding in document.findings:
-        if finding.evidence and finding.evidence.previous_key:
-            reported[finding.evidence.previous_key] = finding
-
+def _index_by_previous_key(history: FindingHistory, document: ScanReport) -> dict[str, list[Finding]]:
+    """Return the reported findings that continue a stored one, most severe first, by the stored one's key."""
     # Paths that look the same when masked are told apart by a number, which can shift between scans. A move
     # onto the key of such an open finding would overwrite it, so that move is dropped.
     masked_keys = {finding.key for finding in history.open_findings if MASK in finding.path}
-    for previous_key, finding in list(reported.items()):
+    reported: dict[str, list[Finding]] = {}
+    for finding in sorted(document.findings, key=lambda finding: finding.severity.level.rank):
+        if finding.evidence is None or not finding.evidence.previous_key:
+            continue
         key = document.get_key(finding)
-        if key != previous_key and key in masked_keys:
-            del reported[previous_key]
+        if key == finding.evidence.previous_key or key not in masked_keys:
+            reported.setdefault(finding.evidence.previous_key, []).append(finding)
     return reported
 
 

@@ -59,6 +59,7 @@ class Assessment:
         revertible: A revert can restore the expected value.
         awaits_deployment: The first alert can wait for another stack's deployment, which may explain it.
         rule_roles: The roles of the rules with `by` for its path, whatever its value and severity.
+        lowered_by: The entries of `trusted_accounts` without which it would be critical.
     """
 
     rule: str = ""
@@ -68,6 +69,7 @@ class Assessment:
     revertible: bool = True
     awaits_deployment: bool = False
     rule_roles: tuple[str, ...] = ()
+    lowered_by: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
-from typing import Any, Final, Literal
+from typing import Any, Final, Literal, Self
 
 from pydantic import Field
 
@@ -23,6 +23,7 @@ from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRu
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.history import FindingHistory
+from driftwarden.reports.document import Notice
 from driftwarden.secrets import MASK
 from driftwarden.secrets.credentials import mask_credentials
 
@@ -39,6 +40,7 @@ class RuleRecord(FactRecord, AlertSettingsMixin):
         rules: Redacted descriptions by rule id (see `identify_rule`).
         inherited: Ids of the rules that the file had when the record was created, and that no scan announced.
         seen: The `digest_rule` of each rule that the record has had.
+        paged_accounts: The entries of `trusted_accounts` whose first use has a notice.
         exclusions: The exclusions that a fleet has announced and not seen expire, with redacted reasons.
         invalid_etag: The ETag of the file while it is invalid.
     """
@@ -49,6 +51,7 @@ class RuleRecord(FactRecord, AlertSettingsMixin):
     rules: dict[str, str]
     inherited: list[str] = Field(default=[])
     seen: list[str] = Field(default=[])
+    paged_accounts: list[str] = Field(default=[])
     exclusions: list[Exclusion] = Field(default=[])
     invalid_etag: str = ""
 
@@ -82,6 +85,14 @@ class RuleRecord(FactRecord, AlertSettingsMixin):
             known = set(self.add_seen(rules))
             removed |= {digest: text for digest, text in history.rules.items() if digest not in known}
         return added, removed
+
+    def add_trust_notices(self, notices: Mapping[str, Notice]) -> Self:
+        """Return the record with the notices, by account, of the trusted accounts that had none."""
+        new = {account: notice for account, notice in notices.items() if account not in self.paged_accounts}
+        if not new:
+            return self
+        record = self.model_copy(update={"paged_accounts": [*self.paged_accounts, *new]})
+        return record.add_notices(new.values())
 
     def add_seen(self, keys: Iterable[str]) -> list[str]:
         """Return `seen` with the digests of these rule ids."""

@@ -10,8 +10,12 @@ from driftwarden.findings.digests import digest_live_value
 from driftwarden.reports.document import ScanReport
 
 _MAX_OTHER_ACCOUNTS: Final = 10
-_ACCOUNT_ID: Final = re.compile(r'(?<=[":])\d{12}(?=[\\":.])')
-"""Matches in JSON text, where a number is no account id."""
+_ACCOUNT_ID: Final = re.compile(
+    r'(?<=[":])(?:\d{12}|o-[a-z0-9]{10,32})(?=[\\":./])'  # Alone, or in an ARN
+    r"|\b\d{12}(?=\.dkr[.-])"  # In an image's URI
+    r"|(?:(?<=\.com/)|(?<=\.cn/))\d{12}(?=/)"  # In a queue's URL
+)
+"""An account or organization id. Matches in JSON text, where a number is no account id."""
 
 
 def digest_variant(finding: Finding, document: ScanReport) -> str:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
-from driftwarden.compare.elements import get_property, has_elements
+from driftwarden.compare.elements import get_property, has_unordered_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
@@ -60,7 +60,7 @@ class Candidate:
     def is_independent(self) -> bool:
         """Whether it is a keyed element, such as a tag, a rule or a variable, which can be kept alone."""
         parent = get_property(self.finding.resource_type, self.difference.path[:-1])
-        return has_elements(parent) or parent.shape.is_map or self.is_outside_properties
+        return has_unordered_elements(parent) or parent.shape.is_map or self.is_outside_properties
 
     @property
     def is_outside_properties(self) -> bool:

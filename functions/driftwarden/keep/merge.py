@@ -12,7 +12,7 @@ from typing import Any, Final
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import has_elements
+from driftwarden.compare.elements import has_unordered_elements
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.undeclared import UndeclaredFinder
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
@@ -69,7 +69,9 @@ class ValueMerger:
         added = [index for index in range(len(live)) if index not in paired]
         in_file_order = [in_live_order[index] for index in paired + added]
 
-        is_unordered = has_elements(prop) or self._differ.is_equivalent(prop, in_live_order, in_file_order)
+        is_unordered = has_unordered_elements(prop) or self._differ.is_equivalent(
+            prop, in_live_order, in_file_order
+        )
         if is_unordered or self._is_in_policy(prop):
             return in_file_order
         return in_live_order

@@ -72,7 +72,9 @@ class ValuePlanner:
         paths = []
         for difference in differences:
             path, value = self._choose_path_and_value(difference)
-            properties = replace_element(self._type, properties, path, value)
+            properties = replace_element(
+                self._type, properties, path, value, get_value(self._live, path[:-1])
+            )
             if has_elements(get_property(self._type, path[:-1])):
                 paths.append(path[:-1])
             else:

@@ -12,7 +12,7 @@ from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.sent import SentRecord
-from driftwarden.notifications.causes import Hold, Silence, Update, compute_id
+from driftwarden.notifications.causes import Hold, Route, Silence, Update, compute_id
 from driftwarden.notifications.situation import Situation
 
 CAUSE_INTERVAL: Final = timedelta(minutes=5)
@@ -50,7 +50,8 @@ class HoldRules:
         if update.change == "ended" and not situation.is_saved:
             # The stored record still has it as open and sent, so its return would not alert.
             return Hold.UNSAVED
-        if update.change == "notice" and update.stack is None and self._has_too_many_notices:
+        is_shared_notice = update.change == "notice" and update.stack is None
+        if is_shared_notice and self._has_too_many_notices and update.route is not Route.URGENT:
             return Hold.TOO_MANY
         if self._is_between_runs:
             return self._find_hold_between_runs(update)

@@ -94,6 +94,8 @@ def name_page(message: Message, fleet: str) -> Message:
         label = f"{len(stacks)}-stacks"
     elif first.stack:
         label = first.stack.name
+    elif first.change == "notice":
+        label = "rule-file"
     else:
         # Outside a fleet, such a problem is that of an account, whose id is its key.
         label = fleet or first.id

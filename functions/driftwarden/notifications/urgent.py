@@ -1,7 +1,8 @@
 """Compares the facts of a record with what the pager has received, without I/O.
 
-Three things page: a critical finding, a notice that a critical value is hidden, and stacks that could not be
-scanned for `RUNS_BEFORE_URGENT` runs (lost watch). A page opens an incident in the pager.
+Four things page: a critical finding, a notice that a critical value is hidden, an exclusion or trusted
+account that takes effect, and stacks that could not be scanned for `RUNS_BEFORE_URGENT` runs (lost watch).
+A page opens an incident in the pager.
 
 An update's `value_id` identifies the value that paged, so that a repeated page joins the same incident.
 """
@@ -43,15 +44,15 @@ def list_urgent_updates(record: FactRecord, now: str) -> list[Update]:
     updates: list[Update] = []
     for problem in record.problems:
         updates.extend(_compare_problem(builder, problem))
-    if not isinstance(record, FindingHistory):
-        return updates
-
     for notice in record.pending_notices:
         if _is_urgent_notice(record, notice):
             for update in builder.compare_notice(notice):
                 updates.append(
                     replace(update, needs_no_message=False, value_id=compute_id(notice.fingerprint))
                 )
+    if not isinstance(record, FindingHistory):
+        return updates
+
     for finding in record.findings:
         updates.extend(_compare_finding(builder, record, finding))
     return updates
@@ -141,12 +142,14 @@ def _rate_problem(problem: Problem, sent: SentAlert | None) -> Urgency:
     return _rate_transition(is_urgent=is_urgent, was_open=was_open)
 
 
-def _is_urgent_notice(history: FindingHistory, notice: Notice) -> bool:
-    """Return whether a notice is about a hidden critical value that does not page as a finding."""
+def _is_urgent_notice(record: FactRecord, notice: Notice) -> bool:
+    """Return whether a notice pages. One about a hidden critical value does, unless its finding does."""
+    if not isinstance(record, FindingHistory):
+        return bool(notice.fingerprint)
     if notice.severity is not SeverityLevel.CRITICAL or not notice.fingerprint:
         return False
-    for finding in history.findings:
-        known = _find_unpaged_value(history, finding) or history.sent.urgent.get(finding.revisions.id)
+    for finding in record.findings:
+        known = _find_unpaged_value(record, finding) or record.sent.urgent.get(finding.revisions.id)
         if known and notice.fingerprint == f"{finding.key} {known.digest}":
             return False
     return True

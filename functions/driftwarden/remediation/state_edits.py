@@ -40,10 +40,14 @@ _LAST_VERSION_WITH_EDITED_PROPERTIES: Final = 11
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StateEdit:
-    """One live value for cdkd's state. It may be secret, and ABSENT removes the key."""
+    """One live value for cdkd's state. It may be secret, and ABSENT removes the key.
+
+    `order` is the live list of an element.
+    """
 
     path: Path
     value: Any = field(repr=False)
+    order: Any = field(default=ABSENT, repr=False, compare=False)
 
 
 def plan_edit(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> StateEdit | None:
@@ -53,9 +57,8 @@ def plan_edit(result: ResourceScanResult, scanner: ResourceScanner, item: Differ
         return None
     if item.target and has_unequal_copies(result):
         return None  # The state has one document for all roles of a policy, but their copies differ.
-    is_element = item.parent is not None
-    if is_element:
-        return StateEdit(path=item.path, value=item.live)
+    if item.parent:
+        return StateEdit(path=item.path, value=item.live, order=item.parent.live)
     return _locate_edit(result, scanner, item)
 
 
@@ -126,7 +129,7 @@ def find_state_refusal(record: ResourceState, baseline: ResolvedBaseline, edit: 
 
 
 def _list_writes_to_check(record: ResourceState, edit: StateEdit) -> list[StateEdit]:
-    edited = replace_element(record.resource_type, record.baseline, edit.path, edit.value)
+    edited = replace_element(record.resource_type, record.baseline, edit.path, edit.value, edit.order)
     parent = get_value(edited, edit.path[:-1])
     if not isinstance(parent, list):
         return [edit]
@@ -147,7 +150,7 @@ def edit_baseline(
     name = "properties" if record.observed is None else "observedProperties"
     for edit in edits:
         value = _get_stored_value(record, edit)
-        row[name] = replace_element(record.resource_type, row[name], edit.path, value)
+        row[name] = replace_element(record.resource_type, row[name], edit.path, value, edit.order)
 
 
 def _get_stored_value(record: ResourceState, edit: StateEdit) -> Any:
@@ -180,7 +183,7 @@ def merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[St
     """
     accepted = record.baseline
     for edit in edits:
-        accepted = replace_element(record.resource_type, accepted, edit.path, edit.value)
+        accepted = replace_element(record.resource_type, accepted, edit.path, edit.value, edit.order)
     for edit in edits:
         name = str(edit.path[0])
         value = accepted.get(name)

@@ -75,7 +75,8 @@ class ScanFailure(ExtensibleModel):
 class Notice(ExtensibleModel):
     """A condition other than drift that is alerted once. `message` is redacted.
 
-    A notice about a suppressed finding has a `fingerprint` of the finding and its live value.
+    A notice about a suppressed finding has a `fingerprint` of the finding and its live value. One about
+    the rule file has a fingerprint only if it pages.
     An older release rejects a `kind` that it does not know, so a new condition, such as `stackFailed`, is a
     `subkind` of the closest one.
     """

@@ -89,8 +89,16 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         awaits_deployment=difference.is_foreign.awaits_deployment,
         trusted_roles=tuple(map(baseline.redactor.redact_text, difference.trusted_roles)),
         rule_roles=tuple(map(baseline.redactor.redact_text, difference.rule_roles)),
+        lowered_by=tuple(_mask_unless_shown(account, live) for account in difference.lowered_by),
         evidence=difference.evidence,
     )
+
+
+def _mask_unless_shown(text: str, value: Redacted) -> str:
+    """Mask a part of a value if the value's redaction does."""
+    if text in str(value):
+        return text
+    return MASK
 
 
 def _number_changed_masks(expected: Redacted, live: Redacted) -> tuple[Redacted, Redacted]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import sys
 from base64 import b64encode
@@ -459,6 +460,14 @@ def test_literal_does_not_replace_a_reference_that_moves_in_a_list(shop: Shop) -
     shop.deploy(function("Layers: [base, !Ref Dead]"), queue(name="Dead"))
     shop.edit("Worker", {"Layers": ["other", "base"]})
     assert "the reference to Dead" in shop.refuse()
+
+
+@pytest.mark.parametrize("live", [["x:1", "a:1", "y:1", "b:1"], ["b:1", "a:1"], ["a:2", "b:1"]])
+def test_layers_are_kept_in_their_live_order(shop: Shop, live: list[str]) -> None:
+    prefix = "arn:aws:lambda:us-east-1:123456789012:layer:"
+    shop.deploy(function(f"Layers: ['{prefix}a:1', '{prefix}b:1']"))
+    shop.edit("Worker", {"Layers": [prefix + name for name in live]})
+    assert re.findall(r"layer:(\w:\d)", shop.keep()[-1]) == live
 
 
 def test_id_under_another_key_does_not_replace_a_reference(shop: Shop) -> None:

@@ -180,6 +180,7 @@ class MemoryAccount(MemoryAws):
             case "GetFunction":
                 name = request["FunctionName"]
                 live = {key: value for key, value in self.resources[name].items() if key != "Code"}
+                live["Layers"] = [{"Arn": arn} for arn in live.get("Layers", ())]
                 return {"Configuration": {"FunctionName": name, "CodeSha256": "v1", **live}}
             case "DescribeServices":
                 services = [

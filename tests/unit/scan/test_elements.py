@@ -175,8 +175,6 @@ def test_capture_alone_makes_no_attachment_expected(kind: str, live: Any, levels
         ("RDS::DBInstance", "DeletionProtection", True, False, False, False),
         ("SQS::Queue", "MaximumMessageSize", 4096, 1024, 1024, True),
         ("SQS::Queue", "VisibilityTimeout", 60, 30, 30, False),
-        ("Lambda::Function", "Layers", ["a"], ["a", "b"], ["b"], True),
-        ("Lambda::Function", "Layers", ["a"], ["a", "b"], [], False),
         ("Events::Rule", "Targets", [{"Id": "a"}], [{"Id": "a"}, {"Id": "b"}], [{"Id": "b"}], True),
     ],
 )
@@ -186,6 +184,14 @@ def test_removing_a_declaration_ends_a_finding_only_at_the_default(
     scanner = Scanner(kind)
     assert scanner.scan({name: declared}, {name: declared}, {name: edited}) == {name: edited}
     assert scanner.scan({}, {name: left}, {name: left}) == ({name: left} if stays_open else {})
+
+
+@pytest.mark.parametrize(("left", "findings"), [(["b:1"], {"Layers.b": "b:1"}), ([], {})])
+def test_added_layer_stays_open_without_the_declaration(left: list[str], findings: dict[str, str]) -> None:
+    scanner = Scanner("Lambda::Function")
+    declared = {"Layers": ["a:1"]}
+    assert scanner.scan(declared, declared, {"Layers": ["a:1", "b:1"]}) == {"Layers.b": "b:1"}
+    assert scanner.scan({}, {"Layers": left}, {"Layers": left}) == findings
 
 
 @pytest.mark.parametrize("source", ["capture", "template"])

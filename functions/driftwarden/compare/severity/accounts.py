@@ -22,10 +22,13 @@ from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
 
 # The account is not named, because the value may be a secret.
 _FOREIGN_ACCOUNT: Final = build_severity(
-    "A-ACCOUNT", SeverityLevel.CRITICAL, "another AWS account gets access, receives data or supplies code"
+    FOREIGN_ACCOUNT_RULE,
+    SeverityLevel.CRITICAL,
+    "another AWS account gets access, receives data or supplies code",
 )
 _MEMBER_ACCOUNT: Final = build_severity(
     "A-MEMBER", SeverityLevel.HIGH, "another account of the organization receives data"
@@ -92,6 +95,24 @@ def escalate_foreign_account(
     if _only_receive_data(new_accounts, difference, live) and new_accounts.issubset(list_members()):
         return replace(_MEMBER_ACCOUNT, controls=severity.controls)
     return replace(_FOREIGN_ACCOUNT, controls=severity.controls)
+
+
+def list_lowering_accounts(
+    difference: Difference,
+    severity: Severity,
+    trusted: Collection[str],
+    list_members: Callable[[], Collection[str]],
+) -> list[str]:
+    """Return the `trusted` accounts without which a difference with this severity would be critical."""
+    if severity.level is SeverityLevel.CRITICAL or not difference.path:
+        return []
+    named = set(_find_accounts(to_plain_text(difference.live), str(difference.path[-1])))
+    accounts = []
+    for account in sorted(named.intersection(trusted)):
+        untrusted = escalate_foreign_account(difference, severity, set(trusted) - {account}, list_members)
+        if untrusted.level is SeverityLevel.CRITICAL:
+            accounts.append(account)
+    return accounts
 
 
 def _find_new_accounts(difference: Difference, live: Any, trusted: Collection[str]) -> set[str]:

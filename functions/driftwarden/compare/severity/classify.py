@@ -16,7 +16,7 @@ from driftwarden.compare.elements import to_plain_text
 from driftwarden.compare.rules import to_wildcard_path
 from driftwarden.compare.severity.access_changes import classify_access_change
 from driftwarden.compare.severity.access_tags import iter_access_tags
-from driftwarden.compare.severity.accounts import escalate_foreign_account
+from driftwarden.compare.severity.accounts import escalate_foreign_account, list_lowering_accounts
 from driftwarden.compare.severity.deletions import classify_deletion
 from driftwarden.compare.severity.leaf_ratings import DEFAULT_SEVERITY, classify_leaves, get_rank
 from driftwarden.compare.severity.preparation import expand_to_policy, expand_to_statement, prepare_change
@@ -71,6 +71,10 @@ class StackClassifier:
         if self._trusted:
             severity = escalate_foreign_account(difference, severity, self._trusted, self._list_members)
         return _explain_mismatch(difference, severity)
+
+    def list_lowering_accounts(self, difference: Difference, severity: Severity) -> list[str]:
+        """Return the trusted accounts without which the result of `classify` would be critical."""
+        return list_lowering_accounts(difference, severity, self._trusted, self._list_members)
 
     def rate_gap(self, record: ResourceState, path: Path) -> SeverityLevel:
         """Return the highest level that an edit at an uncompared path could have, judging by its names."""

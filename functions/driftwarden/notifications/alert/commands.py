@@ -10,6 +10,7 @@ from driftwarden.core.arns import get_arn_account
 from driftwarden.core.installation import get_installation
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.notifications.alert.findings import report_missing
 from driftwarden.notifications.alert.model import AlertKind, AlertRevertRequest
@@ -22,6 +23,8 @@ from driftwarden.reports.next_steps import GateInputStep, NextStep
 from driftwarden.reports.stack_commands import StackCommands
 
 _MAX_STEP_LENGTH: Final = 1_200
+_TRUST_ADVICE: Final = "If the other account is your vendor's, add it to `trusted_accounts` in the rule file"
+"""Not a command, because the account may be an intruder's."""
 
 
 def build_step_fields(outline: Outline, kind: AlertKind, context: SenderContext) -> dict[str, Any]:
@@ -57,6 +60,10 @@ def _list_steps(outline: Outline, kind: AlertKind, context: SenderContext) -> li
         steps += _list_overview_steps(outline, context.deployment)
     elif outline.leading_update is None or outline.leading_update.cause.kind != "drift":
         steps = _list_stack_steps(outline.single_stack_scan, kind) + steps
+    if any(
+        update.cause.rule == FOREIGN_ACCOUNT_RULE and not update.cause.is_over for update in outline.updates
+    ):
+        steps.append(NextStep(_TRUST_ADVICE))
     return steps + _list_account_steps(outline, steps, context)
 
 

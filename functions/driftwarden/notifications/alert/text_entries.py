@@ -110,8 +110,6 @@ def _format_finding(finding: AlertFinding) -> EntryText:
 
 def _format_transient(finding: AlertFinding) -> EntryText:
     rating = f"{finding.severity.level.upper()}: {finding.severity.reason or finding.summary}."
-    if finding.other_accounts:
-        rating += f" Other accounts: {', '.join(finding.other_accounts)}."
     seen = f"Seen at {finding.seen_at}"
     if finding.author:
         seen += f", changed by {shorten_middle(finding.author.summary, LINE_LENGTH)}"
@@ -148,11 +146,15 @@ def _format_ended(finding: AlertFinding) -> EntryText:
 def _build_text(entry: AlertFinding | AlertGap, change: str, rating: str, origin: str = "") -> EntryText:
     # Mail clients would turn a queue's URL into a link.
     physical_id = re.sub(r"^https?://.*/", "", entry.physical_id)
+    rating = shorten_middle(rating, _TEXT_LENGTH)
+    if isinstance(entry, AlertFinding) and entry.other_accounts:
+        # The change is shortened, which can cut an account out of it.
+        rating += f" Other accounts: {', '.join(entry.other_accounts)}."
     return EntryText(
         name=shorten_middle(entry.construct_path or entry.logical_id, LINE_LENGTH),
         resource=shorten_middle(f"{entry.type} {physical_id}".strip(), LINE_LENGTH),
         change=shorten_middle(change, 2 * LINE_LENGTH),
-        rating=shorten_middle(rating, _TEXT_LENGTH),
+        rating=rating,
         origin=origin,
     )
 

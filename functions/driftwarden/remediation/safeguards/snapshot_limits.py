@@ -11,7 +11,7 @@ from itertools import zip_longest
 from typing import Any
 
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.elements import has_elements, unwrap_pair
+from driftwarden.compare.elements import has_unordered_elements, unwrap_pair
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
@@ -67,7 +67,7 @@ def _is_allowed_list(prop: PropertyContext, live: Any, value: list[Any], declare
     # Line up each old element with the new one that replaces it.
     old = [item for item in live if item not in value]
     new = [item for item in value if item not in live]
-    if prop.shape.unordered or has_elements(prop):
+    if prop.shape.unordered or has_unordered_elements(prop):
         old = _sort_by_name(old)
         new = _sort_by_name(new)
     elif len(live) == len(value):

@@ -27,7 +27,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
-from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.core.property_paths import get_value, is_within, overlaps
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
@@ -71,7 +71,7 @@ def limit_to_paths(
     removed = sorted((path for path, value in elements.items() if value is ABSENT), reverse=True)
     replaced = [path for path in elements if path not in removed]
     for path in (*replaced, *removed):
-        limited = replace_element(resource_type, limited, path, elements[path])
+        limited = replace_element(resource_type, limited, path, elements[path], get_value(desired, path[:-1]))
     return limited
 
 

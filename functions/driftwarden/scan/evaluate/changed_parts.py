@@ -1,6 +1,6 @@
 """Find the parts of a finding that changed, for the rules whose path leads into its value.
 
-For example, a function's `Layers` are one finding. A rule for one layer hides it if no other layer changed.
+For example, a policy's statements are one finding. A rule for one of them hides it if no other changed.
 
 The real values decide which parts changed, because two masks can hide different secrets. Rules see only the
 redacted name and value of a part.

@@ -155,10 +155,11 @@ class StackEvaluator:
         acceptances = None
         if accepted := list_acceptances(self._scanner.state, result):
             acceptances = AcceptanceMatcher(accepted, result, self._scanner.context)
-        decided = [
-            self._rules.apply(result, item, self._rate(result, item), acceptances)
-            for item in _assign_printed_paths(result)
-        ]
+        decided = []
+        for item in _assign_printed_paths(result):
+            severity = self._rate(result, item)
+            rated = replace(item, lowered_by=self._rater.list_lowering_accounts(item, severity))
+            decided.append(self._rules.apply(result, rated, severity, acceptances))
         if all(item.is_expected for item in decided if item.kind is Kind.ADDITION):
             # These lists would report the accepted additions a second time.
             decided = [item for item in decided if item.path not in result.duplicate_paths]

@@ -17,13 +17,14 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
+from driftwarden.compare.elements import get_property, has_ordered_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import (
     Finding,
     Suppression,
 )
 from driftwarden.core.formatting.paths import format_path, matches_path
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import ABSENT, Path, SeverityLevel
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule
 from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
@@ -48,14 +49,44 @@ class Candidate:
     def live(self) -> Any:
         return strip_fingerprints(self.finding.live)
 
+    @cached_property
+    def _ordered_list(self) -> Finding | None:
+        """The whole list, if the finding is an element of an ordered one, such as a function's layers."""
+        whole = self.difference.parent
+        if whole and has_ordered_elements(get_property(self.result.record.resource_type, whole.path)):
+            return self.result.redact(whole)
+        return None
+
+    @cached_property
+    def _paths(self) -> list[Path]:
+        """The finding's path. A rule can also name an element of an ordered list by its text or position."""
+        paths: list[Path] = [self.difference.printed_path]
+        whole = self._ordered_list
+        if whole is None:
+            return paths
+        if self.live is ABSENT:
+            return [*paths, (*whole.path, str(strip_fingerprints(self.finding.expected)))]
+        paths.append((*whole.path, str(self.live)))
+        elements = strip_fingerprints(whole.live)
+        if isinstance(elements, list) and elements.count(self.live) == 1:
+            paths.append((*whole.path, elements.index(self.live)))
+        return paths
+
     def is_addressed(self, rule: FileRule) -> bool:
         """Return whether the rule is for this resource and path, whatever the value."""
-        is_same_path = matches_path(rule.path, self.difference.printed_path)
+        is_same_path = any(matches_path(rule.path, path) for path in self._paths)
         return is_same_path and rule.matches_resource(self.result.record)
 
     def is_covered(self, rule: FileRule) -> bool:
         """Return whether the rule matches the resource, the path and the live value."""
-        return self.is_addressed(rule) and (not rule.conditions or rule.matches_live(self.live))
+        if not self.is_addressed(rule):
+            return False
+        if not rule.conditions or rule.matches_live(self.live):
+            return True
+        whole = self._ordered_list
+        if whole is None or not matches_path(rule.path, whole.path):
+            return False
+        return rule.matches_live(strip_fingerprints(whole.live))
 
     def is_addressed_in_part(self, rule: FileRule) -> bool:
         """Return whether the rule's path leads into the finding's value."""

@@ -12,14 +12,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final
+from typing import Final, NamedTuple
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.core.rules.exclusions import Exclusion, drop_expired
-from driftwarden.core.rules.ignore_rules import FileRule
+from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
+from driftwarden.core.rules.ignore_rules import FileRule, TrustedAccount
 from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.rules import RuleRecord, describe_rule, identify_rule, rate_removal
@@ -33,7 +33,16 @@ from driftwarden.state.control import ControlStore
 
 _MAX_TEXT_LENGTH: Final = 1_200
 
-ExclusionRater = Callable[[Exclusion], tuple[SeverityLevel, str]]
+
+class ExclusionExtent(NamedTuple):
+    """The scanned stacks that an exclusion covers, with its severity and a sentence about them."""
+
+    level: SeverityLevel
+    sentence: str
+    stacks: Sequence[StackId]
+
+
+ExclusionRater = Callable[[Exclusion], ExclusionExtent]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -99,7 +108,7 @@ class RuleChangeRecorder:
         exclusions = record.exclusions
         if self.rate_exclusion:
             exclusions = self._redact_exclusions(file)
-            notices += _iter_exclusion_notices(record.exclusions, exclusions, self.rate_exclusion)
+            notices += _iter_exclusion_notices(record.exclusions, exclusions, self.rate_exclusion, self.now)
         update = {"invalid_etag": file.invalid_etag, "alert_settings": file.alerts, "exclusions": exclusions}
         return record.model_copy(update=update), notices
 
@@ -123,7 +132,9 @@ class RuleChangeRecorder:
         changed_at = record.changed_at
         if notices:
             changed_at = now
+        trusted = {rule.account for rule in rules.values() if isinstance(rule, TrustedAccount)}
         update = {
+            "paged_accounts": [account for account in record.paged_accounts if account in trusted],
             "changed_at": changed_at,
             # Each scan knows other secrets, so a description stays as it was first redacted.
             "rules": {key: record.rules.get(key, text) for key, text in texts.items()},
@@ -148,7 +159,7 @@ class RuleChangeRecorder:
 
 
 def _iter_exclusion_notices(
-    before: Sequence[Exclusion], after: Sequence[Exclusion], rate: ExclusionRater
+    before: Sequence[Exclusion], after: Sequence[Exclusion], rate: ExclusionRater, now: datetime
 ) -> Iterator[Notice]:
     old = {item.patterns: item for item in before}
     new = {item.patterns: item for item in after}
@@ -159,10 +170,15 @@ def _iter_exclusion_notices(
             change = "Extended exclusion"
         else:
             continue
-        level, extent = rate(item)
-        yield _build_notice(
-            change, f"{item.scope} ({item.reason}). Its scans and alerts stop. {extent}", level
-        )
+        extent = rate(item)
+        text = f"{item.scope} ({item.reason}). Its scans and alerts stop. {extent.sentence}"
+        notice = _build_notice(change, text, extent.level)
+        removes_watched_stack = any(not find_exclusion(before, stack) for stack in extent.stacks)
+        if removes_watched_stack:
+            notice = notice.model_copy(
+                update={"fingerprint": f"exclude {item.scope} {format_timestamp(now)}"}
+            )
+        yield notice
 
     for patterns, item in old.items():
         if patterns not in new:

@@ -12,7 +12,11 @@ from importlib import import_module
 from pkgutil import iter_modules
 
 from driftwarden.compare import severity
-from driftwarden.compare.elements import get_property, has_elements, has_pairs
+from driftwarden.compare.elements import (
+    get_property,
+    has_pairs,
+    has_unordered_elements,
+)
 from driftwarden.compare.severity.values import LABELS
 from driftwarden.core.formatting.names import find_similar
 from driftwarden.core.formatting.paths import format_path, matches_segment
@@ -120,7 +124,7 @@ def list_coded_severities() -> list[Severity]:
 def _find_element_problem(type_name: str, path: Path) -> str:
     """Explain a path such as `Tags[0]` or `Tags.app.example.com` that selects no element, or return ""."""
     prop = get_property(type_name, path[:1])
-    if path[1:] and has_elements(prop) and isinstance(path[1], int):
+    if path[1:] and has_unordered_elements(prop) and isinstance(path[1], int):
         return f"the elements of {path[0]} have keys, not positions; copy the path from `driftwarden explain`"
     if path[2:] and has_pairs(prop) and not any(matches_segment(path[2], name) for name in _PAIR_FIELDS):
         key = ".".join(map(str, path[1:]))

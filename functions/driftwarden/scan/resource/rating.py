@@ -46,6 +46,13 @@ class DifferenceRater:
         rated = difference.unhashed or difference
         return self.classifier.classify(rated, record.resource_type, declared, result.differences)
 
+    def list_lowering_accounts(self, difference: Difference, severity: Severity) -> tuple[str, ...]:
+        """Return the entries of `trusted_accounts` without which a rated difference would be critical."""
+        if not self._scanner.trusted_accounts:
+            return ()
+        accounts = self.classifier.list_lowering_accounts(difference.unhashed or difference, severity)
+        return tuple(account for account in accounts if account != self._scanner.context.account_id)
+
     def is_critical(self, result: ResourceScanResult, difference: Difference) -> bool:
         """Return whether a difference is too severe to assume that a deploy made it."""
         severity = self.rate(result, difference)

@@ -7,6 +7,7 @@ comes from a report, and gives the values. A report is loaded only if the locati
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from fnmatch import fnmatchcase
 from functools import cache, partial
 from itertools import chain
@@ -15,6 +16,7 @@ from typing import Final
 from driftwarden.cli.lookup.findings import StoredFinding
 from driftwarden.cli.output.table import format_table
 from driftwarden.cli.session import CommandSession, StateLocation
+from driftwarden.compare.elements import get_property, has_ordered_elements
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.formatting.paths import matches_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
@@ -117,6 +119,8 @@ def _matches_location(rule: IgnoreRule, stack: StackId, item: TrackedFinding) ->
 
 def hides_finding(rule: IgnoreRule, stored: StoredFinding) -> bool:
     """Return whether a rule matches a finding or a part of it. Without its report, assume that it does."""
+    if _has_hidden_element(rule, stored):
+        return True
     if not (stored.tracked and _matches_location(rule, stored.stack, stored.tracked)):
         return False
     if rule.by and not is_written_by(stored, rule.by):
@@ -135,6 +139,20 @@ def hides_finding(rule: IgnoreRule, stored: StoredFinding) -> bool:
         if rule.matches_live(value):
             return True
     return False
+
+
+def _has_hidden_element(rule: IgnoreRule, stored: StoredFinding) -> bool:
+    """Return whether the last scan used a rule for an element of an ordered list, such as a layer.
+
+    Such a rule can name a position or the value of the whole list, which the finding does not show.
+    """
+    tracked = stored.tracked
+    if tracked is None or tracked.suppression is None or tracked.suppression.by != rule.suppression.by:
+        return False
+    list_path = parse_path(tracked.path)[:-1]
+    if not has_ordered_elements(get_property(tracked.type, list_path)):
+        return False
+    return _matches_location(replace(rule, path=rule.path[: len(list_path)]), stored.stack, tracked)
 
 
 def is_written_by(stored: StoredFinding, role: str) -> bool:

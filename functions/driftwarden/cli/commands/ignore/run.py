@@ -118,7 +118,8 @@ def _find_role_level(target: StoredFinding, role: str) -> SeverityLevel | None:
     if target.tracked is None or is_written_by(target, role):
         return None
     for edit in reversed(target.tracked.revisions.edits):
-        if edit.possible_role == role and not edit.is_undo and edit.level is not SeverityLevel.CRITICAL:
+        is_own_value = edit.author and edit.author.role == role and not edit.is_undo
+        if is_own_value and edit.level is not SeverityLevel.CRITICAL:
             return edit.level
     return None
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
+from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.services.lambda_.children import FUNCTION_CHILDREN, LAYER_CHILDREN
 from driftwarden.resources.services.lambda_.dependencies import FUNCTION_DEPENDENCIES
 from driftwarden.resources.services.lambda_.versions import VERSION_PERMISSIONS
@@ -82,6 +84,13 @@ def _convert_runtime_management(config: Any) -> Any:
 
 
 _FUNCTION: Final = {"FunctionName": "{id}"}
+
+
+def _get_layer_key(arn: Any) -> str | None:
+    """Return a layer's ARN without its version, so that an upgrade changes a finding and opens no other."""
+    if not isinstance(arn, str) or has_masked(arn):
+        return None
+    return re.sub(r":\d+$", "", arn)
 
 
 def _is_update_complete(update: ResourceUpdate) -> bool:
@@ -243,6 +252,7 @@ FUNCTION = ParentType(
             pluck("Arn"),
             empty=[],
             kind=ComparisonKind.ORDERED,
+            element_key=_get_layer_key,
             never_defaulted=True,
             dependent_actions=("lambda:GetLayerVersion",),
             write=_FUNCTION_CONFIGURATION,

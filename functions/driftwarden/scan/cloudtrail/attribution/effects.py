@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Any, Final
 
+from driftwarden.compare.elements import get_property, has_ordered_elements
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
 from driftwarden.core.property_paths import iter_fields, iter_strings
 from driftwarden.findings.edits import AuthorQuery
@@ -122,6 +123,8 @@ def _find_property_effect(
 ) -> Effect:
     """Return the effect of a readable request that is known to be for the resource."""
     request = record["requestParameters"]
+    if has_ordered_elements(get_property(declaration.name, path[:-1])):
+        path = path[:-1]  # An ordered list is always written as a whole.
     written = find_written_value(record, declaration, path)
     if written is ABSENT:
         effect = _rate_operation(record, declaration, path)

@@ -59,6 +59,8 @@ def open_port(port: int) -> dict[str, Any]:
 TIMEOUT = Change("SQS::Queue", ("VisibilityTimeout",), 60, 30)
 RETENTION = Change("Logs::LogGroup", ("RetentionInDays",), ABSENT, 30)
 LAYERS = Change("Lambda::Function", ("Layers",), ["a", "b"], ["a"])
+LAYER_KEY = "arn:aws:lambda:us-east-1:444455556666:layer:agent"
+LAYER = Change("Lambda::Function", ("Layers", LAYER_KEY), f"{LAYER_KEY}:2")
 MANY = [f"layer-{number}" for number in range(60)]
 VARIABLE = Change("Lambda::Function", ("Environment", "Variables", "MODE"), "on")
 STATUS = Change("S3::Bucket", ("VersioningConfiguration", "Status"), "Suspended", "Enabled")
@@ -85,6 +87,13 @@ SET = "SetQueueAttributes"
         "dry run": (TIMEOUT, SET, {"VisibilityTimeout": 60, "dryRun": True}, UNRELATED),
         "removal": (RETENTION, "DeleteRetentionPolicy", {}, HIDDEN),
         "expected value before a removal": (RETENTION, "PutRetentionPolicy", {"retentionInDays": 30}, OTHER),
+        "layer among others": (LAYER, CONFIGURE, {"layers": ["a", LAYER.live]}, HIDDEN),
+        "earlier version of a layer": (LAYER, CONFIGURE, {"layers": [f"{LAYER_KEY}:1"]}, OTHER),
+        "list without the layer": (LAYER, CONFIGURE, {"layers": ["a"]}, OTHER),
+        "removed layer": (LAYER.undo(), CONFIGURE, {"layers": ["a"]}, HIDDEN),
+        "removed last layer": (LAYER.undo(), CONFIGURE, {"layers": []}, HIDDEN),
+        "layer before its removal": (LAYER.undo(), CONFIGURE, {"layers": [LAYER.live]}, OTHER),
+        "setting beside a layer": (LAYER, CONFIGURE, {"timeout": 3}, UNRELATED),
         "longer list": (LAYERS, CONFIGURE, {"layers": ["b", "a"]}, HIDDEN),
         "list with more": (LAYERS, CONFIGURE, {"layers": ["a", "b", "c"]}, HIDDEN),
         "only the added part": (LAYERS, CONFIGURE, {"layers": ["b"]}, HIDDEN),

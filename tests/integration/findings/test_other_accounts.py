@@ -1,0 +1,233 @@
+"""A vendor's layers, an intruder's layer, and the entries of the rule file that keep edits from the pager."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+import pytest
+
+from driftwarden.core.errors import PublishError
+from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.core.model import SourceKind, StackId
+from driftwarden.findings.rules import RuleRecord
+from tests.support.memory.commands import run
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_fleet import MemoryFleet
+from tests.support.memory.tool_estate import MemoryAccount
+from tests.support.notifications.pager import URGENT_TOPIC
+
+VENDOR = "444455556666"
+STRANGER = "999988887777"
+OWN = f"arn:aws:lambda:us-east-1:{ACCOUNT}:layer:own:1"
+TOOLS = f"arn:aws:lambda:us-east-1:{ACCOUNT}:layer:tools:1"
+AGENT = f"arn:aws:lambda:us-east-1:{VENDOR}:layer:agent:1"
+TRACER = f"arn:aws:lambda:us-east-1:{VENDOR}:layer:tracer:1"
+BACKDOOR = f"arn:aws:lambda:us-east-1:{STRANGER}:layer:agent:1"
+TRUST = f'trusted_accounts = ["{VENDOR}"]\n'
+RULE = '[[ignore]]\ntype = "*"\nreason = "a vendor"\n'
+STACKS = {"Api": [], "Web": [OWN, TOOLS]}
+"""The layers that each stack declares."""
+
+
+class Functions:
+    """Two stacks with a function each, in a fleet or listed."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, *, is_fleet: bool = True) -> None:
+        monkeypatch.setenv("CONTROL_BUCKET", "control")
+        monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
+        monkeypatch.setenv("URGENT_TOPIC_ARN", URGENT_TOPIC)
+        self.account = MemoryAccount(monkeypatch)
+        for name, layers in STACKS.items():
+            properties: dict[str, Any] = {"Timeout": 5}
+            if layers:
+                properties["Layers"] = layers
+            self.account.deploy(name, Function=("AWS::Lambda::Function", name, properties))
+        self.fleet = MemoryFleet(self.account, monkeypatch)
+        self.pager = self.account.pager
+        self._is_fleet = is_fleet
+        self.scan()
+
+    def scan(self, **layers: list[str]) -> list[dict[str, Any]]:
+        """Set the layers of some stacks, scan all after an hour, and return the alerts apart from pages."""
+        for name, arns in layers.items():
+            self.account.get(name, "Function")["Layers"] = arns
+        self.fleet.wait(1)
+        if self._is_fleet:
+            alerts = self.fleet.run(0)
+        else:
+            for name in STACKS:
+                self.account.scan(name, undeclared="drift")
+            alerts = self.fleet.receive_alerts()
+        return [alert for alert in alerts if alert["topic"] != "urgent"]
+
+    def store_rules(self, text: str) -> None:
+        self.account.objects["ignore.toml"] = text.encode()
+
+
+@pytest.fixture
+def functions(monkeypatch: pytest.MonkeyPatch) -> Functions:
+    return Functions(monkeypatch)
+
+
+@pytest.fixture(params=["fleet", "listed"])
+def watched(monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest) -> Functions:
+    return Functions(monkeypatch, is_fleet=request.param == "fleet")
+
+
+@contextmanager
+def report_whole_lists() -> Iterator[None]:
+    """Report `Layers` as one finding, as release 0.6.0 did."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("driftwarden.compare.elements.has_elements", lambda _: False)
+        yield
+
+
+def get_id(stack: str, path: str) -> str:
+    return compute_finding_id(
+        StackId(ACCOUNT, "us-east-1", stack, SourceKind.CLOUDFORMATION), "Function", path
+    )
+
+
+def get_path(arn: str) -> str:
+    return f"Layers.{arn.rpartition(':')[0]}"
+
+
+def list_new_paths(alerts: list[dict[str, Any]]) -> list[str]:
+    findings = [finding for alert in alerts for finding in alert.get("findings", ())]
+    return [finding["path"] for finding in findings if finding["state"] == "new"]
+
+
+class TestLayers:
+    def test_intruders_layer_has_its_own_incident(self, functions: Functions) -> None:
+        functions.scan(Api=[AGENT, TRACER])
+        (alert,) = functions.scan(Api=[AGENT, TRACER, BACKDOOR])
+        assert list_new_paths([alert]) == [get_path(BACKDOOR)]
+        assert f"Other accounts: {STRANGER}." in alert["text"]
+        assert "`trusted_accounts`" in alert["text"]
+        functions.scan(Api=[AGENT, TRACER])
+        assert functions.pager.counts == (2, 1)
+
+    def test_new_version_changes_the_same_finding(self, functions: Functions) -> None:
+        functions.scan(Api=[AGENT])
+        (alert,) = functions.scan(Api=[f"{AGENT}0"])
+        assert alert["updates"] == {"changed": 1}
+
+    def test_ignored_layer_does_not_hide_another_order(self, functions: Functions) -> None:
+        functions.scan(Web=[OWN, TOOLS, AGENT])
+        assert run("ignore", get_id("Web", get_path(AGENT)), "--reason", "a vendor", "--yes").status == 0
+        functions.scan()
+        assert list_new_paths(functions.scan(Web=[TOOLS, OWN, AGENT])) == ["Layers"]
+        functions.scan(Web=[OWN, TOOLS, AGENT])
+        assert "Layers" not in run("status").out
+
+    @pytest.mark.parametrize("stack", STACKS)
+    def test_upgrade_splits_an_open_finding_without_a_message(self, watched: Functions, stack: str) -> None:
+        with report_whole_lists():
+            assert list_new_paths(watched.scan(**{stack: [OWN, AGENT, TRACER]})) == ["Layers"]
+        assert watched.scan() + watched.scan() == []
+        assert len(watched.pager.requests) == 1
+        (alert,) = watched.scan(**{stack: STACKS[stack]})
+        assert alert["updates"] == {"ended": 3}
+        assert watched.pager.counts == (1, 0)
+
+    def test_layer_from_the_time_of_the_upgrade_pages(self, functions: Functions) -> None:
+        with report_whole_lists():
+            functions.scan(Api=[AGENT])
+        assert get_path(BACKDOOR) in list_new_paths(functions.scan(Api=[AGENT, BACKDOOR]))
+        functions.scan(Api=[])
+        assert functions.pager.counts == (2, 0)
+
+    @pytest.mark.parametrize("answer", ["accept", "ignore", f'Layers."*:{VENDOR}:layer:*:1"'])
+    def test_upgrade_keeps_a_list_hidden(self, functions: Functions, answer: str) -> None:
+        with report_whole_lists():
+            functions.scan(Api=[AGENT, TRACER])
+            if answer.startswith("Layers"):
+                functions.store_rules(f"{RULE}path = '{answer}'")
+            else:
+                assert run(answer, get_id("Api", "Layers"), "--reason", "a vendor", "--yes").status == 0
+            functions.scan()
+        assert functions.scan() + functions.scan() == []
+        assert functions.pager.counts == (1, 0)
+        assert get_path(BACKDOOR) in list_new_paths(functions.scan(Api=[AGENT, TRACER, BACKDOOR]))
+
+    @pytest.mark.parametrize("verb", ["accept", "ignore"])
+    def test_answer_for_the_whole_list_can_be_withdrawn(self, functions: Functions, verb: str) -> None:
+        with report_whole_lists():
+            functions.scan(Api=[AGENT, TRACER])
+            run(verb, get_id("Api", "Layers"), "--reason", "a vendor", "--yes")
+        functions.scan()
+        assert run(verb, get_id("Api", get_path(AGENT)), "--withdraw", "--yes").status == 0
+        assert get_path(AGENT) in list_new_paths(functions.scan())
+
+
+class TestTrustedAccount:
+    @pytest.mark.parametrize("rule", ["", f'{RULE}path = "Layers"'], ids=["open", "ignored"])
+    def test_first_use_pages_once_for_all_stacks(self, watched: Functions, rule: str) -> None:
+        watched.store_rules(TRUST + rule)
+        watched.scan()
+        assert watched.pager.counts == (0, 0)
+        watched.scan(Api=[AGENT], Web=[AGENT])
+        (page,) = watched.pager.incidents.values()
+        assert f"trusted account {VENDOR}" in page["AlarmDescription"]
+        watched.scan(Api=[AGENT, TRACER])
+        assert watched.pager.counts == (1, 0)
+
+    def test_answer_to_a_page_does_not_page(self, functions: Functions) -> None:
+        functions.scan(Api=[AGENT])
+        functions.store_rules(TRUST)
+        functions.scan(Api=[f"{AGENT}0"])
+        functions.scan(Api=[f"{AGENT}1"])
+        assert functions.pager.counts == (1, 0)
+
+    def test_entry_that_returns_pages_again(self, functions: Functions) -> None:
+        for _ in range(2):
+            functions.store_rules(TRUST)
+            functions.scan(Api=[AGENT])
+            functions.store_rules("")
+            functions.scan(Api=[])
+        assert functions.pager.counts == (2, 0)
+
+    def test_failed_write_does_not_lose_the_page(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        def fail(*_: object) -> None:
+            raise PublishError("denied")
+
+        functions = Functions(monkeypatch, is_fleet=False)
+        functions.store_rules(TRUST)
+        monkeypatch.setattr(RuleRecord, "add_trust_notices", fail)
+        functions.scan(Api=[AGENT])
+        functions.scan()
+        assert functions.pager.counts == (1, 0)
+
+    def test_account_in_a_secret_is_not_named(self, functions: Functions) -> None:
+        functions.store_rules(TRUST)
+        functions.scan()
+        functions.account.get("Api", "Function")["Environment"] = {
+            "Variables": {"DB_PASSWORD": f"Zq8!x7 {AGENT}"}
+        }
+        functions.scan()
+        (page,) = functions.pager.incidents.values()
+        assert VENDOR not in json.dumps(page)
+
+
+class TestExclusion:
+    @staticmethod
+    def exclude(functions: Functions, *patterns: str) -> tuple[int, int]:
+        functions.store_rules(
+            "".join(f'[[exclude]]\nstack = "{text}"\nreason = "test"\n' for text in patterns)
+        )
+        functions.scan()
+        return functions.pager.counts
+
+    def test_it_pages_once_if_it_removes_watched_stacks(self, functions: Functions) -> None:
+        assert self.exclude(functions, "Other") == (0, 0)
+        assert self.exclude(functions, "*") == (1, 1)
+        assert self.exclude(functions, "*", "Api") == (1, 0)
+
+    def test_many_changes_of_the_file_do_not_delay_the_page(
+        self, functions: Functions, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr("driftwarden.notifications.holds._NOTICE_MESSAGES", 0)
+        assert self.exclude(functions, "Api") == (1, 1)
