@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -14,6 +14,7 @@ from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model import TrackedFinding
+from driftwarden.notifications.alert.model import AlertFinding, AlertNotice
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.grouping import Message
@@ -32,24 +33,40 @@ HOUR = timedelta(hours=1)
 
 
 class ScanAlert:
-    """Whether a listed stack's scan has an alert, and the findings in it by the reason why it has them."""
+    """Whether a listed stack's scan has an alert, and the findings in it by the reason why it has them.
 
-    def __init__(self, history: FindingHistory, report: ScanReport, messages: list[Message]) -> None:
+    Attributes:
+        deferred: The `Update.change` of each update that goes to the digest instead.
+    """
+
+    def __init__(
+        self,
+        history: FindingHistory,
+        report: ScanReport,
+        messages: list[Message],
+        deferred: Sequence[Update] = (),
+    ) -> None:
         self.is_alert_due = bool(messages)
+        self.deferred = [update.change for update in deferred]
         message = messages[0] if messages else Message(Route.TOPIC, "", "reminder", [])
-        self.document = build_stack_document(history, message, StoredReport(report, None))
-        self.change = self.document.change
-        self.notices = self.document.notices
+        self.change: str | None = None
+        self.notices: Sequence[AlertNotice] = []
+        self.closed: tuple[TrackedFinding, ...] = ()
+        self.unchanged: list[AlertFinding] = []
+        if messages:
+            self.document = build_stack_document(history, message, StoredReport(report, None))
+            self.change = self.document.change
+            self.notices = self.document.notices
+            self.closed = tuple(history.findings_by_id[entry.id] for entry in self.document.closed)
+            self.unchanged = [entry for entry in self.document.findings if not entry.update]
         self._history = history
         self._updates = sorted(message.updates, key=lambda update: update.cause.level.rank)
         self.new = self._find("new")
         self.changed = self._find("changed")
         self.raised = self._find("raised")
         self.reminders = self._find("unchanged")
-        self.closed = tuple(history.findings_by_id[entry.id] for entry in self.document.closed)
         self.unnotified = (*self.new, *self.changed, *self.raised)
         self.listed = (*self.unnotified, *self.reminders)
-        self.unchanged = [entry for entry in self.document.findings if not entry.update]
 
     def _find(self, change: str) -> tuple[TrackedFinding, ...]:
         by_id = {finding.revisions.id: finding for finding in self._history.findings}
@@ -58,11 +75,12 @@ class ScanAlert:
 
 @dataclass
 class ScanTimeline:
-    """Applies successive scans to one stack's finding history."""
+    """Applies successive scans to one stack's finding history. A manual scan alerts on every change."""
 
     document: Factory
     history: FindingHistory
     now: datetime = START
+    is_manual: bool = True
 
     def scan(
         self,
@@ -85,18 +103,21 @@ class ScanTimeline:
         evidence, now = ScanEvidence(document, assume_ends(document, self.history)), document.finished_at
         history = apply_scan(self.history, evidence)
         situation = Situation(now=now, is_run=not document.is_partial)
+        if self.is_manual and not document.is_partial:
+            situation = replace(situation, manual_stacks={history.stack_id})
         decision = decide(list_updates(history, now), history.sent, situation)
         assert len(decision.messages) <= 1, "a listed stack has one alert for each scan"
-        alert = ScanAlert(history, document, decision.messages)
+        alert = ScanAlert(history, document, decision.messages, decision.deferred)
+        without_message = [*decision.silent, *decision.deferred]
         sent = [] if alert_fails else decision.messages
         updates: list[tuple[Update, str]] = [
             (update, message.grouping) for message in sent for update in message.updates
         ]
-        updates += [(update, update.alert_record.grouping) for update in decision.silent]
+        updates += [(update, update.alert_record.grouping) for update in without_message]
         news = [pair for pair in updates if pair[0].change != "unchanged"]
         history = record_updates(history, news, {update.id for update in decision.held})
         history = history.model_copy(
-            update={"sent": record_messages(history.sent, sent, decision.silent, now)}
+            update={"sent": record_messages(history.sent, sent, without_message, now)}
         )
         self.history = FindingHistory.parse(history.to_json_bytes())
         return alert

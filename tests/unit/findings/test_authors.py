@@ -70,7 +70,12 @@ def create_source(author: Author = ANN) -> Mock:
 
 def track(finding: TrackedFinding, reported: Any, source: Mock | None, **scan: Any) -> TrackedFinding:
     """Return a finding after a scan that reports `reported`, or nothing."""
-    fields = {"during_deployment": "", "covers": lambda _: True} | scan
+    fields = {
+        "during_deployment": "",
+        "destroyed": False,
+        "finished_at": NOW,
+        "covers": lambda _: True,
+    } | scan
     document = Mock(findings=[reported] * bool(reported), get_key=lambda _: "key", started_at=NOW, **fields)
     history = FindingHistory(stack="Shop", region="us-east-1")
     name = "suppressed" if finding.state is FindingState.IGNORED else "findings"
@@ -81,7 +86,7 @@ def track(finding: TrackedFinding, reported: Any, source: Mock | None, **scan: A
 
 
 HIDDEN = replace(OPEN, state=FindingState.IGNORED)
-TRUSTED = report(trusted_roles=("Tool",))
+TRUSTED = report(trusted_roles=("Tool",), rule_roles=("Tool",))
 DEPLOYING = {"during_deployment": "UPDATE_IN_PROGRESS"}
 
 
@@ -162,10 +167,10 @@ def test_wait(finding: TrackedFinding, reported: Any, can_wait: bool) -> None:
             [(1, ANN)],
         ),
         "no revision yet": (replace(OPEN, revisions=Revisions()), []),
-        "undo of a tool's edit": (close(EDIT), [(1, ANN), (2, None)]),
-        "undo without an edit": (close(), []),
+        "undo of a tool's edit": (close(EDIT), [(1, ANN), (2, ANN)]),
+        "undo without an edit": (close(), [(2, ANN)]),
         "end that waits for a deploy": (close(replace(EDIT, revision=0), number=1), [(0, ANN)]),
-        "revert": (close(EDIT, state=FindingState.REVERTED), [(1, ANN)]),
+        "revert": (close(EDIT, state=FindingState.REVERTED), [(1, ANN), (2, None)]),
     },
 )
 def test_edits(finding: TrackedFinding, edits: list[Any]) -> None:
@@ -177,9 +182,9 @@ def test_edits(finding: TrackedFinding, edits: list[Any]) -> None:
     "finding, has_source, is_looked_up",
     {
         "tool's edit": (close(EDIT), True, True),
-        "person's edit": (close(replace(EDIT, author=ANN)), True, False),
-        "edit without an author": (close(replace(EDIT, author=None)), True, False),
-        "critical edit": (close(replace(EDIT, level=CRITICAL)), True, False),
+        "person's edit": (close(replace(EDIT, author=ANN)), True, True),
+        "edit without an author": (close(replace(EDIT, author=None)), True, True),
+        "critical edit": (close(replace(EDIT, level=CRITICAL)), True, True),
         "unknown expected value": (close(EDIT, evidence=TrackedEvidence()), True, False),
         "no event history": (close(EDIT), False, False),
     },

@@ -38,7 +38,14 @@ class TestAlertPolicy:
             "2026-03-01T01:00:00Z",
         )
 
-    def test_changed_value_alerts_again(self, timeline: ScanTimeline) -> None:
+    def test_changed_value_goes_to_the_digest(self, timeline: ScanTimeline) -> None:
+        timeline.is_manual = False
+        timeline.scan(make_drifted())
+        changes = timeline.scan(make_drifted(aws=90))
+        assert (changes.is_alert_due, changes.deferred) == (False, ["changed"])
+        assert not timeline.scan(make_drifted(aws=90)).deferred
+
+    def test_changed_value_alerts_again_in_a_manual_scan(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
         changes = timeline.scan(make_drifted(aws=90))
         assert (get_logical_ids(changes.changed), changes.change) == (["Queue"], "changed")
@@ -68,36 +75,17 @@ class TestAlertPolicy:
 
 
 class TestReminders:
-    @pytest.mark.parametrize(
-        ("finding", "before_due", "until_due"),
-        [
-            (make_critical(), timedelta(hours=23), timedelta(hours=1)),
-            (make_drifted(path="PubliclyAccessible", aws=True), timedelta(days=6), timedelta(days=1)),
-        ],
-        ids=["critical: a day", "medium: a week"],
-    )
-    def test_interval_depends_on_severity(
-        self, timeline: ScanTimeline, finding: ScannedResource, before_due: timedelta, until_due: timedelta
-    ) -> None:
-        timeline.scan(finding)
-        assert not timeline.scan(finding, after=before_due).is_alert_due
-        changes = timeline.scan(finding, after=until_due)
-        assert (len(changes.reminders), changes.change) == (1, "persisting")
-        assert not timeline.scan(finding).is_alert_due
-
-    def test_only_weekly_reminder_lists_lesser_findings(self, timeline: ScanTimeline) -> None:
+    def test_findings_have_none(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted(), make_critical())
-        daily = timeline.scan(make_drifted(), make_critical(), after=24 * HOUR)
-        assert (get_logical_ids(daily.reminders), get_logical_ids(daily.unchanged)) == (["Url"], ["Queue"])
-        weekly = timeline.scan(make_drifted(), make_critical(), after=timedelta(days=6))
-        assert get_logical_ids(weekly.reminders) == ["Url", "Queue"]
+        assert not timeline.scan(make_drifted(), make_critical(), after=timedelta(days=8)).is_alert_due
 
-    def test_other_alerts_do_not_postpone_a_reminder(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_critical())
-        assert get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=23 * HOUR).listed) == [
-            "Queue"
-        ]
-        assert get_logical_ids(timeline.scan(make_critical()).reminders) == ["Url"]
+    def test_other_alerts_do_not_postpone_that_of_a_gap(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_unread())
+        changes = timeline.scan(make_unread(), make_critical(), after=timedelta(days=6))
+        assert get_logical_ids(changes.listed) == ["Url"]
+        changes = timeline.scan(make_unread(), make_critical(), after=timedelta(days=1))
+        assert (get_logical_ids(changes.reminders), changes.change) == (["(incomplete scan)"], "persisting")
+        assert not timeline.scan(make_unread(), make_critical()).is_alert_due
 
 
 class TestResolution:
@@ -207,21 +195,6 @@ def test_coverage_gap_alerts_once_on_open_and_close(timeline: ScanTimeline) -> N
     assert get_logical_ids(timeline.scan(make_unread()).new) == ["(incomplete scan)"]
     assert not timeline.scan(make_unread()).is_alert_due
     assert get_logical_ids(timeline.scan(make_clean()).closed) == ["(incomplete scan)"]
-
-
-def test_only_switches_between_announced_values_are_held(timeline: ScanTimeline) -> None:
-    timeline.scan(make_drifted())
-    results = [timeline.scan(make_clean() if n % 2 == 0 else make_drifted()) for n in range(8)]
-    assert [changes.is_alert_due for changes in results] == [True] * 4 + [False] * 4
-    assert ["keeps switching" in changes.document.to_json() for changes in results[:4]] == [
-        False,
-        False,
-        False,
-        True,
-    ]
-    assert not timeline.scan(make_drifted(), after=timedelta(hours=20)).is_alert_due
-    timeline.scan(make_drifted(), after=timedelta(hours=12))
-    assert get_logical_ids(timeline.scan(make_drifted(aws=90)).changed) == ["Queue"]
 
 
 class TestDuringDeployment:

@@ -41,9 +41,10 @@ class TestFindingsOutOfScope:
         assert after == before
 
     def test_trigger_no_reminder(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_drifted(), make_critical())
-        assert not timeline.scan(make_drifted(), scope=QUEUE, after=25 * HOUR).is_alert_due
-        assert get_logical_ids(timeline.scan(make_drifted(), make_critical()).reminders)[0] == "Url"
+        timeline.scan(make_drifted(), make_unread("Other"))
+        assert not timeline.scan(make_drifted(), scope=QUEUE, after=169 * HOUR).is_alert_due
+        changes = timeline.scan(make_drifted(), make_unread("Other"))
+        assert get_logical_ids(changes.reminders) == ["(incomplete scan)"]
 
     def test_are_alerted_once_if_their_alert_failed(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted("Other"), alert_fails=True)
@@ -51,11 +52,10 @@ class TestFindingsOutOfScope:
         assert not timeline.scan(make_drifted(), make_drifted("Other")).is_alert_due
 
     def test_keep_their_reminder_time(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_critical())
-        timeline.scan(make_drifted(), scope=QUEUE, after=23 * HOUR)
-        assert (
-            get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=HOUR).reminders)[0] == "Url"
-        )
+        timeline.scan(make_unread("Other"))
+        timeline.scan(make_drifted(), scope=QUEUE, after=167 * HOUR)
+        changes = timeline.scan(make_drifted(), make_unread("Other"))
+        assert get_logical_ids(changes.reminders) == ["(incomplete scan)"]
 
     def test_keep_their_deferral_deadline(self, timeline: ScanTimeline) -> None:
         locked: Any = {"during_deployment": "the stack is locked"}

@@ -54,7 +54,7 @@ def build_alerted(at: str) -> dict[str, Any]:
 
 CASES: dict[str, tuple[dict[str, Any], bool]] = {
     "alerted finding": (build_alerted(EARLIER), False),
-    "reminder": (build_alerted("2026-03-01T00:00:00Z"), False),
+    "old alert": (build_alerted("2026-03-01T00:00:00Z"), False),
     "held alert": ({"findings": [HELD]}, True),
     "failed scan": ({"findings": [replace(GAP, logical_id=SCAN_FAILURE_ID)]}, True),
     "new gap": ({"findings": [change_finding(GAP, since=SCANNED)]}, True),

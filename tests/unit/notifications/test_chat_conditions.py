@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
 from typing import Final
 
 import pytest
 
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.findings.facts import AccountRecord
 from driftwarden.findings.sent import SentAlert, SentRecord
-from driftwarden.notifications.causes import Hold, Route, Update
+from driftwarden.notifications.causes import DAILY, Hold, Route, Update
 from driftwarden.notifications.delivery import deliver
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
@@ -35,7 +35,7 @@ from tests.support.notifications.memory_sender import MemorySender
 
 LISTED: Final = Situation(now=NOW, routes=(Route.CHAT, Route.TOPIC))
 IN_CHAT: Final = make_update(route=Route.CHAT)
-OVERDUE: Final = make_update("unchanged", reminder_period="high", alert_record=make_sent(at=ago(days=2)))
+OVERDUE: Final = make_update("unchanged", reminder_period=DAILY, alert_record=make_sent(at=ago(days=2)))
 NOTICE_ID: Final = get_notice_id(NOTICE)
 
 
@@ -82,7 +82,7 @@ DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "news only for chat": (
         [replace(IN_CHAT, hold=Hold.DEPLOY), OVERDUE],
         SentRecord(),
-        replace(LISTED, reminders={HIGH: timedelta(0)}),
+        replace(LISTED, settings=AlertSettings(every_scan=(HIGH,))),
         "chat new, topic unchanged",
     ),
 }
@@ -117,7 +117,7 @@ def test_recorded_fields(updates: list[Update], failing: tuple[str, ...], expect
     ).sender_record.record
     names = [
         name
-        for name in ("alerts", "chat", "reminders", "chat_reminders", "counts")
+        for name in ("alerts", "chat", "reminders", "chat_reminders", "known_authors")
         if getattr(record.sent, name)
     ]
     assert " ".join(names + ["problem"] * len(record.problems)) == expected

@@ -12,7 +12,7 @@ from driftwarden.findings.facts import AccountRecord
 from driftwarden.findings.model import FindingState
 from driftwarden.findings.sent import SentRecord
 from driftwarden.notifications.alert.build import build_alert_document
-from driftwarden.notifications.causes import Change, Hold, Route, Update
+from driftwarden.notifications.causes import DAILY, WEEKLY, Change, Hold, Route, Update
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.policy import decide
@@ -136,7 +136,7 @@ def test_end_is_sent_only_from_a_stored_history(situation: Situation, is_saved: 
         pytest.param(SentRecord(), [make_update(hold=Hold.DEPLOY)], 0, id="held update"),
         pytest.param(
             SentRecord(),
-            [make_update("unchanged", alert_record=make_sent(at=ago(days=8)))],
+            [make_update("unchanged", reminder_period=WEEKLY, alert_record=make_sent(at=ago(days=8)))],
             1,
             id="a reminder changes no history",
         ),
@@ -182,7 +182,7 @@ def test_message_about_thousands_of_stacks_loads_few_reports(change: Change) -> 
     history = sender.store(make_history(make_finding(HIGH), updated_at=NOW, scan_id="scan"))
     load_report = Mock(return_value=None)
     context = replace(sender.context, load_history=lambda _: history, load_report=load_report)
-    update = make_update(change, reminder_period="high", alert_record=make_sent(at=ago(days=2)))
+    update = make_update(change, reminder_period=DAILY, alert_record=make_sent(at=ago(days=2)))
     updates = [replace(update, stack=replace(A, name=f"Shop{number}")) for number in range(3_000)]
     (message,) = decide(updates, SentRecord(), FLEET).messages
     assert build_alert_document(message, AccountRecord(), context).stack_count == 3_000

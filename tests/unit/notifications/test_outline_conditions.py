@@ -14,7 +14,6 @@ from driftwarden.core.model import StackId
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.model import SUPPRESSED_STATES, FindingState, TrackedFinding
 from driftwarden.findings.rules import RuleRecord
-from driftwarden.findings.sent import ReminderCounts
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.causes import ENDED_PROBLEM, Cause, Route, Update
@@ -34,7 +33,6 @@ from tests.support.notifications.builders import (
     CRITICAL,
     DESTROYED,
     DRIFT,
-    EARLIER,
     HIGH,
     LOW,
     NOTICE,
@@ -273,7 +271,6 @@ def test_stack_that_was_not_scanned(fields: dict[str, Any], level: Any, kind: st
             "deleted",
             "2 stacks were deleted: A, B",
         ),
-        ([], "reminder", "nothing is open"),
     ],
 )
 def test_headline_of_a_group(updates: list[Update], grouping: str, headline: str) -> None:
@@ -300,7 +297,6 @@ def test_other_updates_are_counted(change: Any, counts: str) -> None:
         ([NEW], {"grouping": "overflow"}, f"Account {A.account} has more than", 1),
         ([PROBLEM], {"grouping": "overflow"}, "", 0),
         ([NEW], {"grouping": "reminder", "interval": DAY}, "Daily reminder. Still open: 1 high.", 1),
-        ([], {"grouping": "reminder", "interval": DAY}, "Daily reminder. Nothing is open.", 1),
     ],
 )
 def test_introduction(
@@ -338,19 +334,6 @@ def test_introduction(
 )
 def test_notes(update: Update, findings: list[TrackedFinding], scan: ScanReport, notes: list[str]) -> None:
     assert build([update], findings, scan).notes == notes
-
-
-@pytest.mark.parametrize(
-    ("counts", "text"),
-    [
-        ({"deleted": 2}, "2 short-lived stacks deleted"),
-        ({"ended": 2}, "2 metadata findings ended"),
-        ({"automation": {"Role changed it": 2}}, "2 changes by tools"),
-    ],
-)
-def test_reminder_counts(counts: dict[str, Any], text: str) -> None:
-    alert = build([], [], grouping="reminder", counts=ReminderCounts(since=EARLIER, **counts))
-    assert alert.notes[0] == f"Since {EARLIER[:10]}: {text}."
 
 
 REVIEW = "Details of the finding in the subject"

@@ -93,11 +93,11 @@ def make_notice_step(number: int, expected: str) -> Step:
 
 
 CASES: Final[dict[str, list[Step]]] = {
-    "a new, changed or raised finding is sent once": [
+    "a new or raised finding is sent once, and its next value is in the digest": [
         Step({"A": MEDIUM}, ["topic: A new medium"]),
         Step({"A": MEDIUM}),
         Step({"A": HIGH}, ["topic: A raised high"]),
-        Step({"A": change_difference(HIGH, live=90)}, ["topic: A changed high"]),
+        Step({"A": change_difference(HIGH, live=90)}, ["digest: A changed high"]),
         Step({"A": CLEAN}, ["topic: A ended high"]),
         Step({"A": CLEAN}),
     ],
@@ -115,13 +115,12 @@ CASES: Final[dict[str, list[Step]]] = {
         Step({"A": CLOSED_URL}, ["topic: A transient critical"]),
         Step({"A": CLOSED_URL}),
     ],
-    "a tag that spreads or ends in some stacks is in the weekly reminder": [
+    "a tag that spreads is in the digest, and so is its end there": [
         Step({"A": TAG}, ["topic: A new low"]),
-        Step({"B": TAG}, ["silent reminder: B new low"]),
-        Step({"A": CLEAN}, ["silent reminder: A ended low"]),
-        Step({}, [], 6 * DAY),
-        Step({}, ["topic reminder: B unchanged low, 1 ended"], DAY),
-        Step({"B": CLEAN}, ["topic: B ended low"]),
+        Step({"B": TAG}, ["digest: B new low"]),
+        Step({"A": CLEAN}, ["topic: A ended low"]),
+        Step({}, [], WEEK),
+        Step({"B": CLEAN}, ["digest: B ended low"]),
     ],
     "stacks that can no longer be listed are reminded of daily, and cleared": [
         Step({}, ["topic cause: fleet new high"], problems=[LOST_REGION]),
@@ -151,21 +150,20 @@ CASES: Final[dict[str, list[Step]]] = {
         Step({"A": DELETED}, ["topic: A notice high, A destroyed medium"]),
         Step({"A": DELETED}, [], WEEK),
     ],
-    "a deleted short-lived stack is only counted": [
-        Step({"A": TAG}, ["topic: A new low"]),
-        Step(
-            {"A": DELETED},
-            ["silent deleted: A notice high", "silent deleted: A destroyed low"],
-            situation={"short_lived": [STACKS["A"]]},
-        ),
-        Step({}, ["topic reminder: 1 deleted"], WEEK),
-        Step({}, [], WEEK),
-    ],
-    "a deleted short-lived stack with a finding above low has a message": [
+    "a deleted short-lived stack is in the digest": [
         Step({"A": MEDIUM}, ["topic: A new medium"]),
         Step(
             {"A": DELETED},
-            ["topic: A notice high, A destroyed medium"],
+            ["digest: A notice high", "digest: A destroyed medium"],
+            situation={"short_lived": [STACKS["A"]]},
+        ),
+        Step({}, [], WEEK),
+    ],
+    "a deleted short-lived stack with a high finding has a message": [
+        Step({"A": HIGH}, ["topic: A new high"]),
+        Step(
+            {"A": DELETED},
+            ["topic: A notice high, A destroyed high"],
             situation={"short_lived": [STACKS["A"]]},
         ),
     ],
@@ -181,17 +179,19 @@ CASES: Final[dict[str, list[Step]]] = {
         Step({"A": change_difference(MEDIUM, is_foreign=DEPLOYING)}, ["held OTHER_DEPLOY: A new medium"]),
         Step({"A": MEDIUM}, ["topic: A new medium"], MINUTE),
     ],
-    "a switch between announced values is held": [
-        *2 * [Step({"A": MEDIUM}, ["topic: A new medium"]), Step({"A": CLEAN}, ["topic: A ended medium"])],
+    "a value that keeps returning is in the digest": [
         Step({"A": MEDIUM}, ["topic: A new medium"]),
-        Step({"A": CLEAN}, ["held SWITCHING: A ended medium"]),
-        Step({"A": MEDIUM}, ["silent cause: A new medium"]),
+        Step({"A": CLEAN}, ["topic: A ended medium"]),
+        *2 * [Step({"A": MEDIUM}, ["digest: A new medium"]), Step({"A": CLEAN}, ["digest: A ended medium"])],
     ],
     "a value that a tool may have written waits for its author": [
-        Step({"A": change_difference(MEDIUM, trusted_roles=("Tool",))}, ["held AUTHOR: A new medium"]),
+        Step(
+            {"A": change_difference(MEDIUM, trusted_roles=("Tool",), rule_roles=("Tool",))},
+            ["held AUTHOR: A new medium"],
+        ),
         Step({}, ["topic: A new medium"]),
     ],
-    "a critical finding is never held as switching": 4
+    "a critical finding is never left to the digest": 4
     * [
         Step({"A": CRITICAL}, ["topic: A new critical"]),
         Step({"A": CLOSED_URL}, ["topic: A ended critical"]),
@@ -264,12 +264,11 @@ def format_decision(decision: Decision) -> Iterator[str]:
     """Yield a line for each message, and for each update that is in none."""
     for message in decision.messages:
         items = [format_update(update) for update in message.updates]
-        if counts := message.counts:
-            items += (f"{n} {name}" for name in ("deleted", "ended") if (n := getattr(counts, name)))
         yield f"{message.route} {message.grouping}".strip() + ": " + ", ".join(items)
     yield from (
         f"silent {update.alert_record.grouping}: {format_update(update)}" for update in decision.silent
     )
+    yield from (f"digest: {format_update(update)}" for update in decision.deferred)
     yield from (
         f"held {update.hold and update.hold.name}: {format_update(update)}" for update in decision.held
     )
@@ -289,7 +288,7 @@ def record_decision(record: R, stack: StackId | None, decision: Decision) -> R:
     sent: list[tuple[Update, str]] = [
         (u, m.grouping) for m in decision.messages if m.route is not Route.CHAT for u in m.updates
     ]
-    sent += ((update, update.alert_record.grouping) for update in decision.silent)
+    sent += ((update, update.alert_record.grouping) for update in (*decision.silent, *decision.deferred))
     news = [
         (update, grouping)
         for update, grouping in sent
@@ -328,7 +327,9 @@ def test_decision(steps: list[Step]) -> None:
                 name: record_decision(old, old.stack_id, decision) for name, old in histories.items()
             }
             state = record_decision(state, None, decision)
-            sent = record_messages(state.sent, decision.messages, decision.silent, now)
+            sent = record_messages(
+                state.sent, decision.messages, [*decision.silent, *decision.deferred], now, is_fleet=True
+            )
             state = state.model_copy(update={"sent": sent})
 
 

@@ -8,9 +8,13 @@ from typing import Final
 
 import pytest
 
-from driftwarden.findings.sent import ReminderCounts, SentRecord
-from driftwarden.notifications.causes import WEEKLY, Hold, Route, Update, compute_id
+from driftwarden.core.rules.alert_settings import AlertSettings
+from driftwarden.findings.sent import SentRecord
+from driftwarden.notifications import reminders
+from driftwarden.notifications.causes import DAILY, WEEKLY, Hold, Route, Update, compute_id
+from driftwarden.notifications.changes import FindingChange, FindingChanges
 from driftwarden.notifications.grouping import Message
+from driftwarden.notifications.message_limits import record_messages
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.reminders import find_due_reminders
 from driftwarden.notifications.situation import DAY, WEEK, Situation
@@ -32,40 +36,51 @@ from tests.support.notifications.builders import (
 )
 
 NEW: Final = make_update()
-NEW_TAG: Final = make_update(cause=TAG)
-TAG_END: Final = make_update("ended", ENDED_TAG)
+TAG_EDIT: Final = FindingChanges(
+    finding_id="f-1",
+    logical_id="Queue",
+    resource_type="AWS::SQS::Queue",
+    path="Tags.Team",
+    items=(FindingChange(revision=1, action="set", level=LOW, seen_at=NOW, identities=("Tagger",)),),
+    last_alert=make_sent(None, 0),
+)
+TAG_DELETION: Final = replace(
+    TAG_EDIT,
+    items=(FindingChange(revision=2, action="ended", level=LOW, seen_at=NOW),),
+    last_alert=make_sent(LOW),
+)
+NEW_TAG: Final = make_update(cause=TAG, changes=TAG_EDIT)
+TAG_END: Final = make_update("ended", ENDED_TAG, changes=TAG_DELETION)
 DELETION: Final = make_update("notice", DESTROYED)
 RULE_CHANGE: Final = make_update("notice", stack=None)
 NO_ROLE: Final = make_update(cause=DRIFT._replace(rule="RoleNotAssumed"))
 INITIAL: Final = make_update(is_from_first_scan=True)
 HELD: Final = make_update(hold=Hold.DEPLOY)
-OPEN: Final = make_update("unchanged", reminder_period="high")
+OPEN: Final = make_update("unchanged", reminder_period=DAILY)
 OVERDUE: Final = replace(OPEN, alert_record=make_sent(at=ago(days=2)))
 
 EMPTY: Final = SentRecord()
-KNOWN_TAG: Final = SentRecord(metadata_causes={compute_id("", TAG.topic): NOW})
+KNOWN_TAG: Final = record_messages(EMPTY, [Message(Route.TOPIC, "", "", [NEW_TAG])], [], NOW, is_fleet=True)
 JUST_SENT: Final = SentRecord(recent_causes={compute_id(*DRIFT): NOW})
 MANY_NOTICES: Final = SentRecord(notice_times=10 * [NOW])
-COUNTED: Final = SentRecord(counts={"": ReminderCounts(since=ago(days=8), deleted=1)})
 
 RUN: Final = Situation(now=NOW, fleet="shops")
 EVENT: Final = replace(RUN, is_run=False)
 LISTED: Final = replace(RUN, fleet="")
-EVERY_SCAN: Final = replace(RUN, reminders={HIGH: timedelta(0), LOW: timedelta(0)})
+EVERY_SCAN: Final = replace(RUN, settings=AlertSettings(every_scan=(HIGH, LOW)))
 FIRST_RUN: Final = replace(RUN, initial_stacks={A: ""})
 SHORT_LIVED: Final = replace(RUN, short_lived=[A])
 WITH_ACCOUNT: Final = replace(RUN, has_account_record=True)
-OPEN_TAG: Final = replace(RUN, open_metadata=[("", TAG.topic)])
 
 CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "missing route": ([replace(NEW, route=Route.URGENT, needs_no_message=True)], EMPTY, RUN, ""),
     "covered": ([replace(NEW, needs_no_message=True)], EMPTY, RUN, "silent cause"),
-    "short-lived stack": ([DELETION], EMPTY, SHORT_LIVED, "silent deleted"),
+    "short-lived stack": ([DELETION], EMPTY, SHORT_LIVED, "digest"),
     "short-lived stack with a tag": (
-        [DELETION, NEW_TAG],
+        [DELETION, TAG_END],
         EMPTY,
         SHORT_LIVED,
-        "silent deleted, silent deleted",
+        "digest, digest",
     ),
     "short-lived stack with drift": ([DELETION, NEW], EMPTY, SHORT_LIVED, "notice new"),
     "short-lived stack that exists": ([NEW_TAG], EMPTY, SHORT_LIVED, "new"),
@@ -73,31 +88,19 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "role of an account": ([NO_ROLE], EMPTY, WITH_ACCOUNT, "silent account"),
     "role without an account record": ([NO_ROLE], EMPTY, RUN, "new"),
     "drift in an account": ([NEW], EMPTY, WITH_ACCOUNT, "new"),
-    "automation": ([replace(NEW, tool_edit_label="a job")], EMPTY, RUN, "silent automation"),
-    "automation with every-scan": ([replace(NEW, tool_edit_label="a job")], EMPTY, EVERY_SCAN, "new"),
-    "tag spreads": ([NEW_TAG], KNOWN_TAG, RUN, "silent reminder"),
+    "tag spreads": ([NEW_TAG], KNOWN_TAG, RUN, "digest"),
     "tag of another owner": ([replace(NEW_TAG, owner="team")], KNOWN_TAG, RUN, "new"),
-    "tag with an override": ([make_update(cause=TAG._replace(is_metadata=False))], KNOWN_TAG, RUN, "new"),
     "tag during a deploy": ([replace(NEW_TAG, hold=Hold.DEPLOY)], KNOWN_TAG, RUN, "DEPLOY"),
     "tag with every-scan": ([NEW_TAG], KNOWN_TAG, EVERY_SCAN, "new"),
-    "tag changes": ([make_update("changed", TAG)], KNOWN_TAG, EVENT, "changed"),
-    "tag in a new stack": ([NEW_TAG], KNOWN_TAG, FIRST_RUN, "new"),
-    "tag ends in one stack": ([TAG_END], KNOWN_TAG, OPEN_TAG, "silent reminder"),
-    "tag ends beside an open one": (
-        [TAG_END, make_update("unchanged", TAG)],
+    "tag spreads after an event": ([NEW_TAG], KNOWN_TAG, EVENT, "digest"),
+    "tag in a new stack": (
+        [replace(NEW_TAG, is_from_first_scan=True)],
         KNOWN_TAG,
-        RUN,
-        "silent reminder",
+        FIRST_RUN,
+        "inventory new",
     ),
-    "tag ends beside a raised one": (
-        [TAG_END, make_update("unchanged", TAG._replace(is_metadata=False))],
-        KNOWN_TAG,
-        RUN,
-        "ended",
-    ),
-    "tag ends everywhere": ([TAG_END], KNOWN_TAG, RUN, "ended"),
-    "tag ends after an event": ([TAG_END], KNOWN_TAG, EVENT, "NEXT_RUN"),
-    "unknown tag ends after an event": ([TAG_END], EMPTY, EVENT, "ended"),
+    "alerted tag ends": ([TAG_END], KNOWN_TAG, RUN, "ended"),
+    "alerted tag ends after an event": ([TAG_END], KNOWN_TAG, EVENT, "ended"),
     "deploy": ([HELD], EMPTY, RUN, "DEPLOY"),
     "deploy with every-scan": ([HELD, OPEN], EMPTY, EVERY_SCAN, "new"),
     "unchecked with every-scan": ([replace(NEW, hold=Hold.UNCHECKED)], EMPTY, EVERY_SCAN, "UNCHECKED"),
@@ -127,19 +130,13 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
         LISTED,
         "new, unchanged 1d",
     ),
-    "daily reminder omits weekly findings": (
+    "daily reminder omits weekly problems": (
         [OVERDUE, replace(OVERDUE, reminder_period=WEEKLY)],
         EMPTY,
         RUN,
         "reminder unchanged 1d",
     ),
-    "daily reminder omits counts": (
-        [OVERDUE],
-        SentRecord(counts={"": ReminderCounts(since=NOW)}),
-        RUN,
-        "reminder unchanged 1d",
-    ),
-    "only counts": ([], COUNTED, LISTED, "reminder 7d counts"),
+    "no reminder of a finding": ([replace(OVERDUE, reminder_period="")], EMPTY, RUN, ""),
     "weekly with every-scan": (
         [replace(OPEN, reminder_period=WEEKLY)],
         EMPTY,
@@ -167,8 +164,6 @@ def format_message(message: Message) -> str:
     words: list[str] = [message.grouping, *(update.change for update in message.updates)]
     if message.interval is not None:
         words.append(f"{message.interval.days}d")
-    if message.counts:
-        words.append("counts")
     return " ".join(words).strip()
 
 
@@ -177,30 +172,31 @@ def test_decision(updates: list[Update], sent: SentRecord, situation: Situation,
     decision = decide(updates, sent, situation)
     lines = [format_message(message) for message in decision.messages]
     lines += [f"silent {update.alert_record.grouping}" for update in decision.silent]
+    lines += ["digest"] * len(decision.deferred)
     lines += [update.hold.name for update in decision.held if update.hold]
     assert ", ".join(lines) == expected
 
 
-@pytest.mark.parametrize(("update", "is_open"), [(NO_ROLE, False), (NEW_TAG, True)])
+@pytest.mark.parametrize(
+    ("update", "is_open"), [(NO_ROLE, False), (replace(NEW, needs_no_message=True), True)]
+)
 def test_only_the_account_reminds_of_its_role(update: Update, is_open: bool) -> None:
-    (silent,) = decide([update], KNOWN_TAG, WITH_ACCOUNT).silent
+    (silent,) = decide([update], EMPTY, WITH_ACCOUNT).silent
     assert silent.alert_record.is_open is is_open
 
 
 @pytest.mark.parametrize(
-    ("interval", "last_interval", "last_at", "is_due"),
+    ("period", "last_interval", "last_at", "is_due"),
     [
-        pytest.param(DAY, DAY, ago(hours=23), False, id="too early"),
-        pytest.param(DAY, DAY, ago(hours=23.6), True, id="the run starts a little early"),
-        pytest.param(WEEK, WEEK, ago(days=2), False, id="weekly after weekly"),
-        pytest.param(WEEK, DAY, ago(days=2), True, id="weekly after daily"),
-        pytest.param(WEEK, DAY, EARLIER, False, id="one a day"),
-        pytest.param(timedelta(0), DAY, ago(hours=-1), True, id="every scan"),
+        pytest.param(DAILY, DAY, ago(hours=23), False, id="too early"),
+        pytest.param(DAILY, DAY, ago(hours=23.6), True, id="the run starts a little early"),
+        pytest.param(WEEKLY, WEEK, ago(days=2), False, id="weekly after weekly"),
+        pytest.param(WEEKLY, DAY, ago(days=2), True, id="weekly after daily"),
+        pytest.param(WEEKLY, DAY, EARLIER, False, id="one a day"),
+        pytest.param(reminders.EVERY_SCAN, DAY, ago(hours=-1), True, id="every scan"),
     ],
 )
-def test_time_between_reminders(
-    interval: timedelta, last_interval: timedelta, last_at: str, is_due: bool
-) -> None:
+def test_time_between_reminders(period: str, last_interval: timedelta, last_at: str, is_due: bool) -> None:
     sent = SentRecord(reminders={"": {str(int(last_interval.total_seconds())): last_at}})
-    due = find_due_reminders([("", "high", ago(days=30))], sent, replace(RUN, reminders={HIGH: interval}))
+    due = find_due_reminders([("", period, ago(days=30))], sent, RUN)
     assert bool(due) is is_due

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
 from typing import Final
 
 import pytest
 
 from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.findings.sent import IN_DIGEST, SentAlert, SentRecord
 from driftwarden.notifications.causes import Hold
 from driftwarden.notifications.reasons import explain_alerts
 from driftwarden.notifications.situation import Situation
@@ -34,7 +34,7 @@ SENT: Final = make_sent()
 SENT_END: Final = make_sent(None, 2, at=NOW)
 
 ALERTED: Final = f"Alerted at {EARLIER}."
-DAILY: Final = "It is in the daily reminder."
+WEEKLY: Final = "The digest lists it weekly."
 DUE: Final = "The alert is due, and is sent by the next scan at the latest."
 HELD: Final = f"The alert is held, because {Hold.DEPLOY}."
 ENDED: Final = f"Ended at {EARLIER}: the live value matches the expected value again."
@@ -42,13 +42,27 @@ NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `u
 
 REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
     "unsent": (OPEN, None, DUE),
-    "sent": (OPEN, SENT, f"{ALERTED} {DAILY}"),
-    "sent without a page": (make_finding(CRITICAL), make_sent(CRITICAL), f"{ALERTED} {DAILY}"),
-    "grouped": (OPEN, make_sent(grouping="cause"), f"Alerted at {EARLIER}, with other findings. {DAILY}"),
+    "sent": (OPEN, SENT, f"{ALERTED} {WEEKLY}"),
+    "sent without a page": (
+        make_finding(CRITICAL),
+        make_sent(CRITICAL),
+        f"{ALERTED} The digest lists it daily.",
+    ),
+    "failed scan": (
+        make_finding(HIGH, logical_id=SCAN_FAILURE_ID, type=""),
+        SENT,
+        f"{ALERTED} It is in the daily reminder.",
+    ),
+    "queued": (
+        OPEN,
+        make_sent(grouping=IN_DIGEST),
+        f"Its last change needed no alert, and was queued for the digest at {EARLIER}. {WEEKLY}",
+    ),
+    "grouped": (OPEN, make_sent(grouping="cause"), f"Alerted at {EARLIER}, with other findings. {WEEKLY}"),
     "inventory": (
         OPEN,
         make_sent(grouping="inventory"),
-        f"Alerted at {EARLIER}, in the fleet's inventory. It is in the weekly reminder.",
+        f"Alerted at {EARLIER}, in the fleet's inventory. {WEEKLY}",
     ),
     "during a deploy": (make_finding(pending_since=NOW), None, HELD),
     "changed during a deploy": (make_finding(HIGH, pending_since=NOW), SENT, f"{ALERTED} {HELD}"),
@@ -98,8 +112,7 @@ def test_failed_delivery_names_its_retry(fleet: str, retry: str) -> None:
     assert reason.endswith(f"It is retried by the next {retry}.")
 
 
-@pytest.mark.parametrize(("hours", "every"), [(0, "scan"), (6, "6 hour(s)")])
-def test_reminder_interval_of_the_rule_file(hours: int, every: str) -> None:
-    situation = replace(LISTED, reminders={HIGH: timedelta(hours=hours)})
+def test_every_scan_is_named() -> None:
+    situation = replace(LISTED, settings=AlertSettings(every_scan=(HIGH,)))
     reason = explain(make_history(OPEN, alert=SENT), situation)
-    assert reason == f"{ALERTED} The rule file sets its reminder to every {every}."
+    assert reason == f"{ALERTED} The rule file repeats it on every scan."

@@ -9,7 +9,7 @@ from typing import Any, Final
 import pytest
 
 from driftwarden.findings.facts import AccountRecord, FactRecord
-from driftwarden.findings.sent import ReminderCounts, SentRecord
+from driftwarden.findings.sent import SentRecord
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.message_limits import record_messages
@@ -17,15 +17,12 @@ from driftwarden.notifications.recording import record_updates
 from driftwarden.notifications.situation import DAY
 from driftwarden.notifications.update_builder import get_notice_id
 from tests.support.notifications.builders import (
-    DESTROYED,
     EARLIER,
-    ENDED_TAG,
     HIGH,
     ID,
     NOTICE,
     NOW,
     TAG,
-    ago,
     make_finding,
     make_history,
     make_problem,
@@ -73,12 +70,7 @@ def make_message(*updates: Update, **fields: Any) -> Message:
     return Message(Route.TOPIC, "", "", list(updates), **fields)
 
 
-TAG_ID: Final = compute_id("", TAG.topic)
 NEW_TAG: Final = make_update(cause=TAG)
-TAG_END: Final = make_update("ended", ENDED_TAG)
-DELETION: Final = make_update("notice", DESTROYED)
-IN_REMINDER: Final = make_sent(grouping="reminder")
-COUNTS: Final = ReminderCounts(since=EARLIER, deleted=1)
 
 # A message or a silent update, a field of `SentRecord`, and its value before and after.
 FIELDS: Final[dict[str, tuple[Message | Update, str, object, object]]] = {
@@ -90,39 +82,12 @@ FIELDS: Final[dict[str, tuple[Message | Update, str, object, object]]] = {
         {"": {"60": EARLIER, "604800": EARLIER}},
         {"": {"86400": NOW, "604800": EARLIER}},
     ),
-    "sent counts": (make_message(counts=COUNTS), "counts", {"": COUNTS}, {}),
-    "unsent counts": (make_message(), "counts", {"": COUNTS}, {"": COUNTS}),
-    "counted deletion": (DELETION, "counts", {"": COUNTS}, {"": ReminderCounts(since=EARLIER, deleted=2)}),
-    "counted end": (
-        replace(TAG_END, alert_record=IN_REMINDER),
-        "counts",
-        {},
-        {"": ReminderCounts(since=NOW, ended=1)},
-    ),
-    "covered end": (TAG_END, "counts", {}, {}),
-    "a spread is not counted": (replace(NEW_TAG, alert_record=IN_REMINDER), "counts", {}, {}),
     "sent cause": (make_message(NEW_TAG), "recent_causes", {"old": EARLIER}, {compute_id(*TAG): NOW}),
     "reminded cause": (make_message(make_update("unchanged")), "recent_causes", {"a": NOW}, {"a": NOW}),
     "notice of a file": (make_message(make_update("notice", stack=None)), "notice_times", [EARLIER], [NOW]),
     "notice of a stack": (make_message(make_update("notice")), "notice_times", [NOW], [NOW]),
     "problem of a fleet": (make_message(make_update(stack=None)), "notice_times", [], []),
-    "sent tag": (make_message(NEW_TAG), "metadata_causes", {"old": ago(days=31)}, {TAG_ID: NOW}),
-    "silent tag": (NEW_TAG, "metadata_causes", {}, {TAG_ID: NOW}),
-    "silent drift": (make_update(), "metadata_causes", {}, {}),
-    "sent end of a tag": (make_message(TAG_END), "metadata_causes", {TAG_ID: EARLIER}, {}),
-    "silent end of a tag": (TAG_END, "metadata_causes", {TAG_ID: EARLIER}, {TAG_ID: EARLIER}),
-    "end of a raised tag": (
-        make_message(make_update("ended", ENDED_TAG._replace(is_metadata=False))),
-        "metadata_causes",
-        {TAG_ID: EARLIER},
-        {TAG_ID: EARLIER},
-    ),
-    "tag of a deleted stack": (
-        make_message(TAG_END, DELETION),
-        "metadata_causes",
-        {TAG_ID: EARLIER},
-        {TAG_ID: EARLIER},
-    ),
+    "silent cause": (NEW_TAG, "recent_causes", {}, {}),
 }
 
 
@@ -134,16 +99,6 @@ def test_field(item: Message | Update, name: str, before: object, after: object)
     else:
         sent = record_messages(sent, [], [item], NOW)
     assert getattr(sent, name) == after
-
-
-@pytest.mark.parametrize(
-    ("known", "label", "is_named"), [(1, "new", True), (500, "0", True), (500, "new", False)]
-)
-def test_reminder_names_a_limited_number_of_routine_changes(known: int, label: str, is_named: bool) -> None:
-    counts = ReminderCounts(since=NOW, automation={str(number): 0 for number in range(known)})
-    update = make_update(tool_edit_label=label, alert_record=make_sent(grouping="automation"))
-    after = record_messages(SentRecord(counts={"": counts}), [], [update], NOW)
-    assert (after.counts[""].automation.get(label) == 1) is is_named
 
 
 REMINDER: Final = make_message(interval=DAY)

@@ -7,19 +7,19 @@ from operator import attrgetter
 from typing import Final
 
 import pytest
-from driftwarden.findings.automation import EditReview, Verdict
 
 from driftwarden.findings.edits import Author, AuthorState, Edit
 from driftwarden.findings.facts import AccountRecord, FactRecord
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import COVERAGE_GAP_ID, FindingState, TrackedFinding
+from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingState, TrackedFinding
 from driftwarden.findings.sent import SentAlert, SentRecord
-from driftwarden.notifications.causes import WEEKLY, Route, Update
+from driftwarden.notifications.causes import DAILY, WEEKLY, Route, Update
+from driftwarden.notifications.policy import decide
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.update_builder import describe_transient, get_notice_id
 from driftwarden.notifications.updates import has_due_topic_updates, has_due_updates, list_updates
 from tests.support.notifications.builders import (
     CRITICAL,
-    EARLIER,
     HIGH,
     LOW,
     NOTICE,
@@ -39,6 +39,7 @@ ACCEPTED: Final = make_finding(HIGH, state=FindingState.ACCEPTED)
 IGNORED: Final = make_finding(HIGH, state=FindingState.IGNORED, end_note="a rule hides it")
 UNCHECKED: Final = make_finding(HIGH, state=FindingState.ACCEPTED, is_end_unchecked=True)
 GAP: Final = make_finding(HIGH, logical_id=COVERAGE_GAP_ID, type="")
+FAILURE: Final = make_finding(HIGH, logical_id=SCAN_FAILURE_ID, type="")
 ENDED_PROBLEM: Final = make_problem(ended_at=NOW)
 HIDDEN: Final = NOTICE.model_copy(update={"fingerprint": OPEN.fingerprint, "severity": LOW})
 SENT: Final = make_sent()
@@ -55,10 +56,6 @@ CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
     "changed twice": (make_history(CHANGED), "new"),
     "raised": (make_history(CHANGED, alert=make_sent(LOW)), "raised"),
     "returned": (make_history(replace(CHANGED, state=FindingState.NEW), alert=SENT), "new"),
-    "returned tag": (
-        make_history(make_finding(LOW, LOW, state=FindingState.NEW, rule="C-TEXT"), alert=make_sent(LOW)),
-        "changed",
-    ),
     "replaced by a milder value": (make_history(make_finding(HIGH, LOW)), "transient, new"),
     "same value rated lower": (make_history(replace(OPEN, level=LOW)), "new"),
     "ended unsent": (make_history(RESOLVED), "transient"),
@@ -114,9 +111,10 @@ CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
 
 OLD: Final = make_sent(at=ago(days=1))
 FIELDS: Final[dict[str, tuple[FindingHistory, str, object]]] = {
-    "period of a finding": (make_history(OPEN, alert=SENT), "reminder_period", "high"),
+    "period of a finding": (make_history(OPEN, alert=SENT), "reminder_period", ""),
+    "period of a failed scan": (make_history(FAILURE, alert=SENT), "reminder_period", DAILY),
     "period of an inventory": (
-        make_history(OPEN, alert=make_sent(grouping="inventory")),
+        make_history(FAILURE, alert=make_sent(grouping="inventory")),
         "reminder_period",
         WEEKLY,
     ),
@@ -125,9 +123,8 @@ FIELDS: Final[dict[str, tuple[FindingHistory, str, object]]] = {
     "period of lost watch": (
         make_history(make_problem(is_lost_watch=True), alert=SENT),
         "reminder_period",
-        "high",
+        DAILY,
     ),
-    "time after a new rating": (make_history(OPEN, alert=OLD), "alert_record.at", EARLIER),
     "time of a later alert": (make_history(OPEN, alert=make_sent(at=NOW)), "alert_record.at", NOW),
     "time without a value": (make_history(make_finding(), alert=OLD), "alert_record.at", OLD.at),
     "time beside held news": (
@@ -178,8 +175,6 @@ def format_change(update: Update) -> str:
         words.append(update.hold.name)
     if update.needs_no_message:
         words.append("covered")
-    if update.tool_edit_label:
-        words.append("automation")
     return " ".join(words)
 
 
@@ -204,73 +199,6 @@ def test_unsent_page_is_not_due_for_the_topic() -> None:
     assert not has_due_topic_updates(history)
 
 
-def set_review(monkeypatch: pytest.MonkeyPatch, verdict: Verdict, **properties: bool) -> None:
-    """Give every finding a verdict. `test_automation.py` has the edits that lead to each."""
-    for name, value in {"verdict": verdict, "is_back_at_last_alert": False, **properties}.items():
-        monkeypatch.setattr(EditReview, name, value)
-
-
-LISTED_VALUE: Final = make_finding(key="other", is_drift=False)
-REVIEWS: Final[dict[str, tuple[FindingHistory, Verdict, str]]] = {
-    "ignored author": (make_history(OPEN), Verdict.IGNORED, "new covered"),
-    "routine": (make_history(OPEN), Verdict.ROUTINE, "new automation"),
-    "pending author": (make_history(CHANGED, alert=SENT), Verdict.AWAITS_AUTHOR, "changed AUTHOR, unchanged"),
-    "deploy": (make_history(make_finding(pending_since=NOW)), Verdict.IGNORED, "new DEPLOY"),
-    "destroyed": (make_history(OPEN, destroyed_at=NOW), Verdict.IGNORED, "destroyed"),
-    "switch": (make_history(RESOLVED, alert=SENT), Verdict.SWITCH, "ended SWITCHING"),
-    "switch beside a notice": (
-        make_history(NOTICE, RESOLVED, LISTED_VALUE, alert=SENT),
-        Verdict.SWITCH,
-        "notice, ended",
-    ),
-    "switch beside a gap": (
-        make_history(NOTICE, RESOLVED, make_finding(key="gap", type=""), alert=SENT),
-        Verdict.SWITCH,
-        "notice, ended",
-    ),
-    "switch beside drift": (
-        make_history(NOTICE, RESOLVED, make_finding(key="other"), alert=SENT),
-        Verdict.SWITCH,
-        "notice, ended SWITCHING",
-    ),
-    "switch beside a problem": (
-        make_history(make_problem(), RESOLVED, alert=SENT),
-        Verdict.SWITCH,
-        "unchanged, ended",
-    ),
-    "pending author beside a notice": (
-        make_history(NOTICE, RESOLVED, alert=SENT),
-        Verdict.AWAITS_AUTHOR,
-        "notice, ended AUTHOR",
-    ),
-}
-
-
-@pytest.mark.parametrize(("history", "verdict", "expected"), REVIEWS.values(), ids=REVIEWS)
-def test_review(
-    history: FindingHistory, verdict: Verdict, expected: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    set_review(monkeypatch, verdict)
-    assert ", ".join(map(format_change, list_for_topic(history))) == expected
-
-
-def test_switch_back_to_the_last_alert_is_only_recorded(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_review(monkeypatch, Verdict.SWITCH, is_back_at_last_alert=True)
-    assert list_for_topic(make_history(CHANGED, alert=SENT))[0].needs_no_message
-
-
-def test_value_of_a_tool_is_reminded_of_a_week_after_its_alert(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_review(monkeypatch, Verdict.NEWS, has_value_of_known_tool=True)
-    (update,) = list_for_topic(make_history(OPEN, alert=OLD))
-    assert (update.reminder_period, update.alert_record.at) == (WEEKLY, OLD.at)
-
-
-def test_no_verdict_stops_a_page(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_review(monkeypatch, Verdict.IGNORED)
-    updates = list_updates(make_history(make_finding(CRITICAL)), NOW)
-    assert [format_change(update) for update in updates if update.route is Route.URGENT] == ["new"]
-
-
 BY_TOOL: Final = Author(state=AuthorState.CONFIRMED, role="Tool")
 BY_OTHER: Final = Author(state=AuthorState.CONFIRMED, role="Admin")
 PENDING: Final = Author(state=AuthorState.PENDING)
@@ -278,7 +206,7 @@ PENDING: Final = Author(state=AuthorState.PENDING)
 
 def make_edited(*authors: Author, state: FindingState = FindingState.OVERWRITTEN) -> TrackedFinding:
     """Return a finding that had one value for each author. A rule ignores the values of role Tool."""
-    finding = make_finding(*[HIGH] * len(authors), state=state)
+    finding = make_finding(*[HIGH] * len(authors), state=state, end_note="a rule hides it")
     edits = tuple(
         Edit(
             revision=number,
@@ -287,10 +215,14 @@ def make_edited(*authors: Author, state: FindingState = FindingState.OVERWRITTEN
             seen_at=NOW,
             author=author,
             trusted_roles=("Tool",),
+            rule_roles=("Tool",),
+            is_pending=author is PENDING,
             can_wait=author is PENDING,
         )
         for number, author in enumerate(authors, 1)
     )
+    if not finding.is_open:
+        edits += (Edit(revision=len(authors) + 1, end=state.value, level=HIGH, seen_at=NOW),)
     return replace(finding, revisions=replace(finding.revisions, edits=edits))
 
 
@@ -304,12 +236,15 @@ EDITS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
         SENT,
         "changed",
     ),
-    "ignored value after a sent end": (make_edited(BY_OTHER, BY_TOOL), make_sent(None), "transient covered"),
+    "ignored value after a sent end": (make_edited(BY_OTHER, BY_TOOL), make_sent(None), "transient silent"),
     "ignored values before a pending author": (
         make_edited(BY_TOOL, BY_TOOL, PENDING, state=FindingState.NEW),
         None,
-        "new AUTHOR, new covered",
+        "new AUTHOR, new deferred",
     ),
+    "hidden after the wait": (make_edited(BY_TOOL, state=FindingState.IGNORED), None, "ended silent"),
+    "confirmed after the rules applied": (make_edited(BY_TOOL, state=FindingState.NEW), None, "new AUTHOR"),
+    "unsent value before an ignored one": (make_edited(BY_OTHER, BY_TOOL), None, "transient"),
     "ignored values before news": (
         make_edited(BY_TOOL, BY_TOOL, BY_OTHER, state=FindingState.NEW),
         None,
@@ -320,5 +255,18 @@ EDITS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
 
 @pytest.mark.parametrize(("finding", "alert", "expected"), EDITS.values(), ids=EDITS)
 def test_edits(finding: TrackedFinding, alert: SentAlert | None, expected: str) -> None:
-    updates = list_for_topic(make_history(finding, alert=alert))
-    assert ", ".join(map(format_change, updates)) == expected
+    decision = decide(list_for_topic(make_history(finding, alert=alert)), SentRecord(), Situation(now=NOW))
+    due = [update for message in decision.messages for update in message.updates]
+    lines = [format_change(update) for update in (*due, *decision.held)]
+    lines += [f"{update.change} silent" for update in decision.silent]
+    lines += [f"{update.change} deferred" for update in decision.deferred]
+    assert ", ".join(lines) == expected
+
+
+def test_no_author_stops_a_page() -> None:
+    finding = make_finding(CRITICAL)
+    edits = make_edited(BY_TOOL, state=FindingState.NEW).revisions.edits
+    history = make_history(replace(finding, revisions=replace(finding.revisions, edits=edits)))
+    situation = Situation(now=NOW, routes=(Route.URGENT,))
+    (page,) = decide(list_updates(history, NOW), SentRecord(), situation).messages
+    assert [format_change(update) for update in page.updates] == ["new"]
