@@ -131,6 +131,18 @@ class ChangeReader:
             can_defer=on_topic.revision == self._last_alert.revision,
         )
 
+    def read_until_deletion(self) -> FindingChanges:
+        """Return an open finding's unsent changes, and the deletion of its stack, which has no revision."""
+        unsent = self.read_unsent()
+        end = FindingChange(
+            revision=0,
+            action="ended",
+            level=self._finding.level,
+            seen_at=self._history.destroyed_at,
+            summary="the stack was destroyed",
+        )
+        return replace(unsent, items=(*unsent.items, end))
+
     def read_attributed(self) -> FindingChanges:
         """Return the sent changes from the first whose author was pending. A later one can reset that."""
         revisions = range(min(self._last_alert.pending_revisions), self._last_alert.revision + 1)

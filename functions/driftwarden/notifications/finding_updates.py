@@ -47,7 +47,7 @@ class FindingComparison:
         return [*self._iter_attributed(), *map(self._add_changes, updates)]
 
     def _list_updates_of_destroyed_stack(self) -> list[Update]:
-        """List an open finding's last news. It is sent whoever made the edits."""
+        """List an open finding's last news, which ends with the deletion of its stack."""
         finding = self._finding
         updates = list(self._iter_past_value())
         if self._was_open or self._unsent_value:
@@ -58,7 +58,8 @@ class FindingComparison:
             updates.append(
                 self._builder.describe(removed, "destroyed", get_cause(removed), alert_record, hold=hold)
             )
-        return updates
+        changes = self._changes.read_until_deletion()
+        return [replace(update, changes=changes) for update in updates]
 
     def _iter_past_value(self) -> Iterator[Update]:
         """Yield an unsent value that a less severe one has replaced."""
