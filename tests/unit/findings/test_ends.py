@@ -274,5 +274,5 @@ def test_end_gets_a_revision(finding: TrackedFinding, state: FindingState, field
     },
 )
 def test_new_rating(previous: TrackedFinding, changes: Any, rating: Any) -> None:
-    revisions = track_rating(previous, change_finding(previous, **changes), NOW).revisions
+    revisions = track_rating(previous, change_finding(previous, **changes)).revisions
     assert (revisions.number, revisions.values[-1].level) == rating

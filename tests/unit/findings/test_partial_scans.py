@@ -65,10 +65,10 @@ class TestFindingsOutOfScope:
 
 
 class TestFindingsInScope:
-    def test_alert_on_open_change_and_close(self, timeline: ScanTimeline) -> None:
+    def test_are_sent_on_open_change_and_close(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_clean(), make_drifted("Other"))
         assert get_logical_ids(timeline.scan(make_drifted(), scope=QUEUE).new) == ["Queue"]
-        assert get_logical_ids(timeline.scan(make_drifted(aws=90), scope=QUEUE).changed) == ["Queue"]
+        assert timeline.scan(make_drifted(aws=90), scope=QUEUE).deferred == ["changed"]
         assert get_logical_ids(timeline.scan(make_clean(), scope=QUEUE).closed) == ["Queue"]
 
     def test_are_not_repeated_by_next_full_scan(self, timeline: ScanTimeline) -> None:

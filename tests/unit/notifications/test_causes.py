@@ -22,7 +22,6 @@ OPEN: Final = make_finding(HIGH)
 RESOLVED: Final = make_finding(CRITICAL, state=FindingState.RESOLVED)
 FAILED: Final = make_finding(HIGH, logical_id=SCAN_FAILURE_ID, type="")
 TAG: Final = make_finding(LOW, rule="C-TEXT", path="Tags.Team")
-REOPENED_TAG: Final = change_finding(TAG, was_suppressed=True)
 
 FIELDS: Final[dict[str, tuple[TrackedFinding, str, object]]] = {
     "critical": (make_finding(CRITICAL), "is_critical", True),
@@ -33,15 +32,6 @@ FIELDS: Final[dict[str, tuple[TrackedFinding, str, object]]] = {
     "topic of a tag": (TAG, "topic", "Tags.Team"),
     "topic of a nested property": (replace(OPEN, path="Policy.Version"), "topic", "AWS::SQS::Queue Policy"),
     "topic of a deleted resource": (replace(OPEN, path=""), "topic", "AWS::SQS::Queue deleted"),
-    "tag": (TAG, "is_metadata", True),
-    "raised tag": (replace(TAG, level=HIGH), "is_metadata", False),
-    "another low finding": (make_finding(LOW), "is_metadata", False),
-    "tag that is no longer accepted": (REOPENED_TAG, "is_metadata", False),
-    "end of a tag that was accepted": (
-        replace(REOPENED_TAG, state=FindingState.RESOLVED),
-        "is_metadata",
-        True,
-    ),
 }
 
 

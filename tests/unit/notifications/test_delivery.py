@@ -132,7 +132,7 @@ def test_end_is_sent_only_from_a_stored_history(situation: Situation, is_saved: 
     [
         pytest.param(SentRecord(notice_times=[EARLIER]), [], 0, id="nothing happened"),
         pytest.param(CLAIMED, [], 1, id="the claim is released"),
-        pytest.param(SentRecord(), [make_update(cause=TAG, needs_no_message=True)], 2, id="silent update"),
+        pytest.param(SentRecord(), [make_update(cause=TAG, needs_no_message=True)], 1, id="silent update"),
         pytest.param(SentRecord(), [make_update(hold=Hold.DEPLOY)], 0, id="held update"),
         pytest.param(
             SentRecord(),

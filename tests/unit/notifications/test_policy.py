@@ -15,7 +15,7 @@ from driftwarden.core.errors import StateNotFound
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import Severity, SeverityLevel, StackId, StackRef, StateOrigin
-from driftwarden.findings.edits import Author, AuthorState
+from driftwarden.findings.edits import Author, AuthorQuery, AuthorState
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.facts import FactRecord, Problem
 from driftwarden.findings.history import FindingHistory
@@ -247,7 +247,7 @@ CASES: Final[dict[str, list[Step]]] = {
 def find_author(finding: Finding) -> Author:
     """Event history is late for the findings that a rule could hide, and has no write for the others."""
     if finding.trusted_roles:
-        return Author(state=AuthorState.PENDING)
+        return Author(state=AuthorState.PENDING, query=AuthorQuery(seen_at=format_timestamp(START + HOUR)))
     return Author(state=AuthorState.UNCONFIRMED)
 
 

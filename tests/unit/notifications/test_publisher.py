@@ -69,17 +69,17 @@ def test_a_clean_scan_leaves_reports_and_no_alert(
     assert build_html_key(delivery.location.key) not in stored
 
 
-def test_unchanged_drift_alerts_only_on_reminder(
+def test_unchanged_drift_alerts_only_once(
     destinations: SimpleNamespace, document: Factory, drifted: ScannedResource, deliver: Factory
 ) -> None:
     deliveries = [
         deliver(document(drifted, finished=FINISHED + timedelta(hours=hours))) for hours in (0, 1, 2, 24, 25)
     ]
     alerts = _receive_alerts(destinations)
-    assert [delivery.alerted for delivery in deliveries] == [True, False, False, True, False]
+    assert [delivery.alerted for delivery in deliveries] == [True, False, False, False, False]
     assert [delivery.repeat for delivery in deliveries] == [False, True, True, True, True]
-    assert [(alert["repeat"], alert["change"]) for alert in alerts] == [(False, "new"), (True, "persisting")]
-    assert alerts[1]["findings"][0]["status"]["since"] == "2025-01-31T08:16:30Z"
+    assert [(alert["repeat"], alert["change"]) for alert in alerts] == [(False, "new")]
+    assert alerts[0]["findings"][0]["status"]["since"] == "2025-01-31T08:16:30Z"
 
 
 def test_resolution_alerts_once(

@@ -75,7 +75,9 @@ def make_cause(**fields: Any) -> AlertCause:
 def make_document(**fields: Any) -> AlertDocument:
     lists = ("findings", "unverified", "accepted", "transient", "closed", "problems", "notices")
     values: dict[str, Any] = {name: [] for name in (*lists, "not_compared", "notes", "next_steps", "causes")}
-    return AlertDocument.model_construct(**values | {"omitted": {}, "severities": {}} | fields)
+    return AlertDocument.model_construct(
+        **values | {"kind": "drift", "omitted": {}, "severities": {}} | fields
+    )
 
 
 def format_group(causes: list[AlertCause], **fields: Any) -> list[str]:
