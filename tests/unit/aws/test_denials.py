@@ -120,3 +120,14 @@ def test_block_public_access_is_not_blamed_on_a_permission(cause: str) -> None:
     advice = advise_on_denied_write("s3:PutBucketPolicy", message)
     assert "its account has the BlockPublicPolicy setting" in advice
     assert "extra_write_actions" not in advice
+
+
+@pytest.mark.parametrize(
+    ("code", "is_permanent"),
+    [("ValidationException", True), ("SlowDown", False), ("RequestTimeout", False), ("ExpiredToken", False)],
+)
+def test_transient_error_with_status_400_is_not_permanent(code: str, is_permanent: bool) -> None:
+    record = ResourceState(logical_id="A", resource_type="AWS::S3::Bucket", physical_id="a", properties={})
+    response: Any = {"Error": {"Code": code}, "ResponseMetadata": {"HTTPStatusCode": 400}}
+    error = ClientError(response, "GetBucketAcl")
+    assert wrap_client_error(error, "s3", Call("GetBucketAcl"), code, record).is_permanent is is_permanent

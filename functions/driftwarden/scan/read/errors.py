@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from http import HTTPStatus
 from typing import Final
@@ -31,6 +32,11 @@ _REJECTION_STATUSES: Final = (
     HTTPStatus.METHOD_NOT_ALLOWED,
     HTTPStatus.NOT_IMPLEMENTED,
 )
+_TRANSIENT_CODE: Final = re.compile(
+    r"Busy|Concurrent|Conflict|Expired|InProgress|Internal|LimitExceeded|NetworkFailure|NotReady|Signature"
+    r"|Throttl|Timeout|TooMany|Unavailable"
+)
+"""Many services send such errors with status 400, such as `RequestTimeout` and `ExpiredToken` in S3."""
 
 
 def wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceState) -> ReadError:
@@ -94,4 +100,4 @@ def wrap_client_error(
 def _is_permanent(error: ClientError, code: str) -> bool:
     """Return whether the request is invalid for this resource, or the endpoint does not offer it."""
     status = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode")
-    return status in _REJECTION_STATUSES and code not in THROTTLING_CODES
+    return status in _REJECTION_STATUSES and code not in THROTTLING_CODES and not _TRANSIENT_CODE.search(code)

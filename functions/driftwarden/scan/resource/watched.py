@@ -65,7 +65,7 @@ class WatchedValues:
         values |= dict.fromkeys(unread, UNKNOWN)
         return {name: value for name, value in values.items() if value is not ABSENT}
 
-    def merge(self, name: str, stored: Any) -> Any:
+    def merge(self, name: str, stored: Any, *, has_other_botocore: bool) -> Any:
         """Return the value to expect: the live one to adopt a change, or `stored` to report it."""
         live = self.values.get(name, ABSENT)
         if live is UNKNOWN:
@@ -81,7 +81,9 @@ class WatchedValues:
         is_undeclared_by_deploy = stored == DECLARED and live == field.empty
         if live in (DECLARED, *field.safe) or is_undeclared_by_deploy or self._is_explained(field, live):
             return live
-        return _add_new_fields(stored, live)
+        if has_other_botocore:
+            return _add_new_fields(stored, live)
+        return stored
 
     def check_other_stacks(self, name: str) -> Answer:
         """Return unknown if a stack that is unreadable or being deployed may own a field, or else no."""

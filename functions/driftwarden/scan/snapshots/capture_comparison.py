@@ -39,6 +39,7 @@ class CaptureComparison:
         result: The comparison of `record` with its template and with cdkd's capture.
         encoder: Replaces secrets with hashes, and restores those that match a live value.
         context: The resource's stack.
+        has_other_botocore: Another version read the watched fields, so a new key in one is no edit.
     """
 
     def __init__(
@@ -48,12 +49,15 @@ class CaptureComparison:
         result: ResourceScanResult,
         encoder: ValueEncoder,
         context: ComparisonContext,
+        *,
+        has_other_botocore: bool = False,
     ) -> None:
         self._capture = capture
         self._record = record
         self._result = result
         self._encoder = encoder
         self._context = context
+        self._has_other_botocore = has_other_botocore
         self._stored = {name: value for name, value in capture.items() if name not in (record.observed or ())}
         self._current = read_capture(result, record)
         root = get_root_context(record.resource_type)
@@ -71,7 +75,8 @@ class CaptureComparison:
         )
         for name in self._watched_names:
             stored = self._encoder.restore(self._stored.get(name, ABSENT), self._current.get(name, ABSENT))
-            self._expected = replace_value(self._expected, (name,), watched.merge(name, stored))
+            merged = watched.merge(name, stored, has_other_botocore=self._has_other_botocore)
+            self._expected = replace_value(self._expected, (name,), merged)
 
     def iter_changes(self) -> Iterator[Difference]:
         """Yield the differences from the capture. Their secrets are hashed."""

@@ -124,7 +124,7 @@ class SnapshotDiffer:
 
         earlier = _get_deployment(stored)
         compared = comparison.compare(earlier, self.now, saves_snapshots=self.saves_snapshots)
-        compared, expected = adopter.adopt(compared, expected)
+        compared, expected = adopter.adopt(compared, expected, self.now)
         if self._is_changing(result):  # These values must not become expected.
             return ResourceDiff(compared.result, stored or create_snapshot(self.now))
 

@@ -208,6 +208,8 @@ class ResourceSnapshot(ExtensibleModel):
         failure: Set while the last deploy is a failed one.
         adopted: The values that are no finding while they stay the same.
         unread_names: The new properties and child collections that no scan could read yet.
+        unread_since: When a scan first failed to read one of them.
+        botocore_version: The version that last read a watched field whose value is an object.
         key_id: Names the inherited key of its hashes. Empty for the stack's own key.
     """
 
@@ -225,6 +227,8 @@ class ResourceSnapshot(ExtensibleModel):
     failure: FailureSnapshot | None = None
     adopted: tuple[AdoptedValue, ...] = ()
     unread_names: tuple[str, ...] = ()
+    unread_since: Timestamp | None = None
+    botocore_version: str = ""
     key_id: str = ""
 
 

@@ -2,7 +2,7 @@
 
 Suppose that a release starts to list a repository's triggers. A trigger that someone added last year is no
 news, so the first scan that can list them adopts it. A later change or a second trigger is a finding. A
-critical value is never adopted.
+critical value is never adopted, and a high one only within `_MAX_WAIT` of the upgrade.
 
 A name is new if the type's `read_formats` has it and the snapshot does not, or if it is a watched field that
 the snapshot lacks. A resource without a snapshot has no new names.
@@ -10,13 +10,18 @@ the snapshot lacks. A resource without a snapshot has no new names.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import Any
+from datetime import timedelta
+from typing import Any, Final
+
+import botocore
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.core.model import ABSENT, UNKNOWN, SeverityLevel
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -25,6 +30,9 @@ from driftwarden.scan.snapshots.document import AdoptedValue
 from driftwarden.scan.snapshots.expected_values import ExpectedValues
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.read_comparison import ComparedRead
+
+_MAX_WAIT: Final = timedelta(days=2)
+"""Allows for a fleet's daily full scan. While a read is denied for longer, anyone may have added a value."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +59,9 @@ class NewReadAdopter:
             return expected
         return replace(expected, deployment=expected.deployment.model_copy(update={"observed": observed}))
 
-    def adopt(self, compared: ComparedRead, expected: ExpectedValues) -> tuple[ComparedRead, ExpectedValues]:
+    def adopt(
+        self, compared: ComparedRead, expected: ExpectedValues, now: str
+    ) -> tuple[ComparedRead, ExpectedValues]:
         """Remove the adopted values from the result, and record them in the snapshot."""
         result = compared.result
         snapshot = expected.snapshot
@@ -61,18 +71,30 @@ class NewReadAdopter:
         unread = {gap.path[0] for gap in result.resource.gaps if len(gap.path) == 1}
         unread |= result.abridged_names
 
+        unread_since = snapshot.unread_since or now
+        is_overdue = has_elapsed(unread_since, now, _MAX_WAIT)
+
         adopted = [item for item in snapshot.adopted if item.path[0] in unread]
         reported = []
         for item in result.differences:
             entry = self._find_entry(result, item, expected)
             if entry is None and item.path and item.path[0] in new_names:
-                entry = self._create_entry(result, item, expected)
+                entry = self._create_entry(result, item, expected, is_overdue=is_overdue)
             if entry is None:
                 reported.append(item)
             elif entry not in adopted:
                 adopted.append(entry)
 
-        update = {"adopted": tuple(adopted), "unread_names": tuple(sorted(new_names & unread))}
+        unread_names = tuple(sorted(new_names & unread))
+        update: dict[str, Any] = {
+            "adopted": tuple(adopted),
+            "unread_names": unread_names,
+            "unread_since": None,
+        }
+        if unread_names:
+            update["unread_since"] = unread_since
+        if result.watched and any(isinstance(value, Mapping) for value in result.watched.values.values()):
+            update["botocore_version"] = botocore.__version__
         result = replace(result, differences=tuple(reported))
         return replace(compared, result=result), replace(
             expected, snapshot=snapshot.model_copy(update=update)
@@ -90,12 +112,14 @@ class NewReadAdopter:
         return None
 
     def _create_entry(
-        self, result: ResourceScanResult, item: Difference, expected: ExpectedValues
+        self, result: ResourceScanResult, item: Difference, expected: ExpectedValues, *, is_overdue: bool
     ) -> AdoptedValue | None:
         """Return the entry that adopts a difference, or None if it must be reported."""
         if not _is_undeclared(item) or self.findings.has_finding(result, item.path):
             return None
         if self.rater.is_critical(result, item):
+            return None
+        if is_overdue and self.rater.rate(result, item).level is SeverityLevel.HIGH:
             return None
         is_secret = item.hides_values or expected.encoder.is_secret(item.path, item.live)
         value_hash = expected.encoder.hash(_normalize(item), is_secret=is_secret)

@@ -10,6 +10,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+import botocore
+
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.property_paths import overlaps
@@ -61,7 +63,12 @@ class ReadComparison:
         self._origins = origins
         captured = expected.deployment.observed or {}
         self._capture = CaptureComparison(
-            captured, expected.record, result, expected.encoder, scanner.context
+            captured,
+            expected.record,
+            result,
+            expected.encoder,
+            scanner.context,
+            has_other_botocore=expected.snapshot.botocore_version != botocore.__version__,
         )
 
     def needs_rescan(self) -> bool:

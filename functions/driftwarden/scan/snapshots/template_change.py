@@ -185,10 +185,12 @@ def _is_reset(prop: PropertyContext, value: Any, live: Properties) -> bool:
 def _list_replacing_properties(spec: ResourceType) -> set[str]:
     """Return the properties whose change can make a deploy replace the resource under the same id.
 
-    Some Cloud Control handlers update a resource by creating a new version, so there any property counts.
+    Some Cloud Control handlers update a resource by creating a new version. So any property counts if the
+    schema has a read-only version.
     """
     schema = get_type_rules(spec.name).schema
-    if not spec.has_reader:
+    is_versioned = any("Version" in path[0] or "Revision" in path[0] for path in schema.read_only)
+    if is_versioned and not spec.has_reader:
         return set(schema.root.properties)
     paths = (*schema.create_only, *schema.conditional_create_only)
     return {*spec.cdkd_replaces, *(path[0] for path in paths)}

@@ -206,10 +206,34 @@ def test_field_that_botocore_lacks_is_not_taken_as_removed(monkeypatch: pytest.M
     assert scan(api, {}) == []
 
 
-def test_new_field_of_a_watched_object_is_adopted() -> None:
+@pytest.mark.parametrize("edit", [{"New": 2}, {"New": 1, "Later": 1}])
+def test_only_another_botocore_explains_a_new_key(monkeypatch: pytest.MonkeyPatch, edit: Any) -> None:
     function = watch("cloudformation", "Lambda::Function", {"RuntimeConfig": {"RuntimeAlias": "a"}})
-    assert scan(function, {"RuntimeConfig": {"RuntimeAlias": "a", "New": 1}}) == []
-    assert scan(function, {"RuntimeConfig": {"RuntimeAlias": "a", "New": 2}}) == ["RuntimeConfig"]
+    monkeypatch.setattr("botocore.__version__", "9.0.0")
+    assert scan(function, {"RuntimeConfig": {"RuntimeAlias": "a", "New": 1}}) == function.scan() == []
+    assert scan(function, {"RuntimeConfig": {"RuntimeAlias": "a", **edit}}) == ["RuntimeConfig"]
+
+
+@pytest.mark.parametrize(("kind", "paths"), [("S3Vectors::Index", [MARKER]), ("SageMaker::ModelCard", [])])
+def test_update_explains_a_recreation_only_for_a_type_with_versions(kind: str, paths: list[str]) -> None:
+    resource = watch("cloudformation", kind, {}, model={"CreationTime": "2025-01-01T00:00:00Z"})
+    tags = {"Tags": [{"Key": "team", "Value": "shop"}]}
+    resource.deploy(tags, tags)
+    assert scan(resource, {}, model={"CreationTime": "2025-02-01T00:00:00Z"}) == paths
+
+
+@pytest.mark.parametrize("is_blocked", [False, True])
+def test_omitted_public_access_setting_is_reported_only_if_it_changes(is_blocked: bool) -> None:
+    def block(**settings: bool) -> dict[str, Any]:
+        return {"PublicAccessBlockConfiguration": {"BlockPublicAcls": True, **settings}}
+
+    bucket = WatchedResource(
+        "cloudformation", make_record("S3::Bucket", block()), block(BlockPublicPolicy=is_blocked)
+    )
+    assert bucket.scan() == []
+    assert bucket.scan(block(BlockPublicPolicy=not is_blocked)) == [
+        "PublicAccessBlockConfiguration.BlockPublicPolicy"
+    ]
 
 
 def test_secret_in_a_watched_field_is_neither_stored_nor_shown() -> None:
@@ -283,6 +307,29 @@ class TestOwners:
         )
         assert scan(table, associated("subnet-1")) == []
         assert scan(table, associated("subnet-1", "subnet-2")) == ["Associations"]
+
+    @pytest.mark.parametrize(
+        ("target", "is_explained"),
+        [
+            ({"NetworkInterfaceId": "eni-1"}, True),
+            ({"NetworkInterfaceId": "eni-2"}, False),
+            ({"InstanceId": "it"}, True),
+            ({"InstanceId": "i-2"}, False),
+            ({"InstanceId": "it", "EIP": "192.0.2.1"}, True),
+            ({"InstanceId": "it", "EIP": "192.0.2.2"}, False),
+            ({}, False),
+        ],
+    )
+    def test_association_explains_an_address_only_on_its_target(
+        self, target: Any, is_explained: bool
+    ) -> None:
+        interface = {"NetworkInterfaceId": "eni-1", "Attachment": {"DeviceIndex": 0}}
+        instance = watch("cloudformation", "EC2::Instance", {"NetworkInterfaces": [interface]})
+        instance.siblings = [sibling("EC2::EIPAssociation", AllocationId="eipalloc-1", **target)]
+        found = rate(
+            instance, {"NetworkInterfaces": [{**interface, "Association": {"PublicIp": "192.0.2.1"}}]}
+        )
+        assert found == ([] if is_explained else [("ElasticIps", "high")])
 
     def test_finding_waits_for_the_deploy_of_another_stack(self) -> None:
         table = watch("cdkd", "EC2::RouteTable", {})
@@ -378,6 +425,14 @@ class TestUpgrade:
     def test_adoption_waits_for_a_successful_read(self, function: WatchedResource) -> None:
         assert function.scan({"Layers": UNKNOWN}) == []
         assert function.scan(self.layers(ACCOUNT, 1)) == function.scan() == []
+
+    def test_high_value_is_not_adopted_after_a_long_wait(self, function: WatchedResource) -> None:
+        function.scan({"Layers": UNKNOWN})
+        assert function.snapshot
+        assert function.snapshot.unread_since
+        function.snapshot = function.snapshot.model_copy(update={"unread_since": "2020-01-01T00:00:00Z"})
+        assert function.scan() == []
+        assert function.scan(self.layers(ACCOUNT, 1))
 
     def test_value_that_is_added_after_the_upgrade_is_reported(self, function: WatchedResource) -> None:
         assert function.scan() == []

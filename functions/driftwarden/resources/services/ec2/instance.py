@@ -85,12 +85,22 @@ def _find_attached_interfaces(record: ResourceState, stack: SiblingLookup) -> It
 
 
 def _find_declared_addresses(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-    """Yield the Elastic IPs whose own scan shows their instance, and match any if a stack associates one."""
+    """Match the Elastic IPs whose own scan shows their instance, and those that a stack associates.
+
+    DescribeInstances returns no allocation id, so an association with one is matched by its target.
+    """
     for address in stack.find_by_type("AWS::EC2::EIP"):
-        yield address.physical_id.partition("|")[0]
+        yield MatchByField("PublicIp", address.physical_id.partition("|")[0])
     for other in stack.find_by_type("AWS::EC2::EIPAssociation"):
-        if other.properties.get("InstanceId", record.physical_id) == record.physical_id:
-            yield other.properties.get("EIP", ALL_ELEMENTS)
+        properties = other.properties
+        if properties.get("InstanceId", record.physical_id) != record.physical_id:
+            continue
+        if "EIP" in properties:
+            yield MatchByField("PublicIp", properties["EIP"])
+        elif "NetworkInterfaceId" in properties:
+            yield MatchByField("NetworkInterfaceId", properties["NetworkInterfaceId"])
+        elif "InstanceId" in properties:
+            yield ALL_ELEMENTS
 
 
 # Only Cloud Control updates these properties (AWS::EC2::Instance reference: "some interruptions").

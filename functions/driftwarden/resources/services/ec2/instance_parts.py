@@ -79,15 +79,15 @@ def read_undeclared_root_deletion(context: ResourceRead) -> Any:
     return ABSENT
 
 
-def list_elastic_ips(context: ResourceRead) -> list[str]:
+def list_elastic_ips(context: ResourceRead) -> list[dict[str, str]]:
     """Return the public addresses, except for the one that EC2 assigns at each start."""
-    addresses = set()
+    interface_ids = {}
     for interface in context.get("NetworkInterfaces", []):
         for holder in (interface, *interface.get("PrivateIpAddresses", ())):
             association = holder.get("Association", {})
             if association.get("PublicIp") and association.get("IpOwnerId") != "amazon":
-                addresses.add(association["PublicIp"])
-    return list(addresses)
+                interface_ids[association["PublicIp"]] = interface.get("NetworkInterfaceId", "")
+    return [{"PublicIp": address, "NetworkInterfaceId": name} for address, name in interface_ids.items()]
 
 
 def list_attached_volumes(context: ResourceRead) -> Any:

@@ -313,6 +313,13 @@ BUCKET = ParentType(
             ),
             evidence=RECORDED,
         ),
+        **{
+            f"PublicAccessBlockConfiguration.{name}": Prop(
+                earlier_defaults=(False,),
+                evidence="off before April 2023, and still if only others are declared (aws/aws-cdk#32811)",
+            )
+            for name in _NOTHING_BLOCKED
+        },
         "ReplicationConfiguration": Prop(
             rules.replication,
             response_path="replication",
