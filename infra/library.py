@@ -17,6 +17,7 @@ from .assets.bundling import LAMBDA_TARGET, BuildTarget
 from .config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
 from .fleet.stack import FleetInfrastructure
 from .scanner.change_events import ChangeEventPipeline
+from .scanner.digest import DailyDigest
 from .scanner.function import ScannerFunction
 from .shared.stack import add_code_assets, apply_tags_and_boundary
 from .stacks.main import create_chat_topic, create_deployment_resources
@@ -75,6 +76,7 @@ class DriftScanner(Construct):
         """The managed policy for those who respond to alerts."""
         self.stacks = tuple(config.stacks)
         self.shared = add_code_assets(self, common)
+        self.digest = DailyDigest(self, "Digest", stacks=self.stacks, shared=self.shared)
 
         scanners = []
         if self.stacks:
@@ -164,6 +166,7 @@ class FleetScanner(Construct):
             create_chat_topic(scanner, scanner.shared)
         if config.event_watched_fleets:
             scanner.watch_fleets(config.event_watched_fleets)
+        scanner.digest.add_fleets(config.fleets)
         scanner.shared.users.allow_state_buckets(config.fleets)
         name = f"{cdk.Stack.of(self).stack_name}-fleets"
         FleetInfrastructure(self, "Default", config=config, shared=scanner.shared, name=name)

@@ -21,6 +21,8 @@ from driftwarden.core.text_files import read_text
 from driftwarden.fleet.deployment import Deployment, describe_deployment, translate_aws_errors
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.keys import (
+    DIGEST_QUEUE,
+    DIGEST_STATE_KEY,
     EVENTS,
     FLEETS,
     HISTORIES,
@@ -90,7 +92,7 @@ def _uses_bucket(clients: Clients, stack: str, bucket: str) -> bool:
 
 
 def copy_retained_data(old: RetainedData, new: Deployment) -> str:
-    """Copy acceptances, rules, finding histories, snapshots and the event log, and return a summary.
+    """Copy acceptances, rules, histories, snapshots, the event log and queued changes, and return a summary.
 
     Nothing is overwritten, so it can be repeated after a failure.
 
@@ -109,12 +111,13 @@ def copy_retained_data(old: RetainedData, new: Deployment) -> str:
     # A fleet's other objects name its old roles. Its first run replaces them.
     alert_states = [key for key in list_keys(old.reports, FLEETS) if key.endswith("/alerts.json")]
     histories = [*list_keys(old.reports, HISTORIES), *list_keys(old.reports, EVENTS), *alert_states]
+    digest = [*list_keys(old.reports, DIGEST_QUEUE), *list_keys(old.reports, DIGEST_STATE_KEY)]
     decisions = [key for key in list_keys(old.control, "") if not key.startswith("locks/")]
     reencrypt = partial(_reencrypt_snapshot, clients, kms_key)
     results = (
         _copy_objects(old.control, control, decisions)
         + _copy_objects(old.reports, new.reports, list_keys(old.reports, SNAPSHOTS), reencrypt)
-        + _copy_objects(old.reports, new.reports, histories)
+        + _copy_objects(old.reports, new.reports, [*histories, *digest])
     )
 
     copied = results[_CopyResult.COPIED]

@@ -156,6 +156,7 @@ def prepare_account(emulator: Emulator) -> dict[str, str]:
         "APPROVALS_TOPIC_ARN": topic,
         "OWN_READER_ARN": reader["Arn"],
         "SCANNER_SETTINGS": json.dumps({"": listed, "all": {}}),
+        "DIGEST_SETTINGS": json.dumps({"stacks": {f"{ACCOUNT}/{REGION}/cfn.{_STACK}": False}, "owners": []}),
         "WATCHED_STACKS": "[]",
         "WATCHED_FLEETS": '["all"]',
         "REVERTIBLE_STACKS": json.dumps({f"{REGION}/{_STACK}": {}}),
@@ -173,6 +174,8 @@ def list_invocations() -> Iterator[Invocation]:
 
     message = {"messageId": "1", "body": (ROOT / "events" / "change.json").read_text()}
     yield Invocation("process_change_events", {"Records": [message]}, '"messages": 1')
+
+    yield Invocation("send_digest", {}, '"sent": 0')
 
     # The gate's functions ask Step Functions about their execution, and refuse because there is none.
     for package, step, machine in (

@@ -37,6 +37,7 @@ from botocore.response import StreamingBody
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.deployment_outputs import DIGEST_OUTPUT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.text_files import read_text
@@ -47,6 +48,7 @@ from driftwarden.fleet.watched import WatchedStacks
 
 SCANNER: Final = "scan_stack"
 WATCHER: Final = "process_change_events"
+DIGEST: Final = "send_digest"
 _SAMPLE_STACK: Final = "Shop"
 _SAMPLE_ACCOUNT: Final = "111122223333"
 _SAMPLE_REGION: Final = "us-east-1"
@@ -129,9 +131,11 @@ def _prepare(path: Path, deployment_name: str, stack: str | None, layers: Path) 
         raise _build_gate_error(path, "revert", deployment_name)
     if "detail" in event:
         return _prepare_change(event, _find_deployment(deployment_name), layers)
+    if event.keys() == {"scheduledTime"}:
+        return _prepare_digest(event, _find_deployment(deployment_name), layers)
     if not isinstance(event.get("stack"), str):
         raise UsageError(
-            f"{path} is not an event of the scanner or the change watcher. See events/README.md."
+            f"{path} is not an event of the scanner, the change watcher or the digest. See events/README.md."
         )
 
     event["stack"] = stack or event["stack"]
@@ -245,6 +249,14 @@ def _prepare_change(event: dict[str, Any], deployment: Deployment, layers: Path)
     if event.get("account") == _SAMPLE_ACCOUNT:
         body = body.replace(_SAMPLE_ACCOUNT, clients.account_id).replace(_SAMPLE_REGION, clients.region)
     return Invocation(WATCHER, {"Records": [{"messageId": "local", "body": body}]}, function["FunctionArn"])
+
+
+def _prepare_digest(event: dict[str, Any], deployment: Deployment, layers: Path) -> Invocation:
+    arn = deployment.get_output(DIGEST_OUTPUT)
+    with translate_aws_errors("read the digest function's settings"):
+        function = deployment.clients.retrying_client("lambda").get_function_configuration(FunctionName=arn)
+    load_settings(function, deployment.clients, layers)
+    return Invocation(DIGEST, event, arn)
 
 
 def load_settings(function: Mapping[str, Any], clients: Clients, layers: Path) -> None:

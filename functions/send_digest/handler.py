@@ -23,8 +23,8 @@ from send_digest.sender import DigestSender
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
 
-_MAX_DELAY: Final = timedelta(hours=3)
-"""Covers the retries of the schedule and of Lambda. An older event was sent again by a person."""
+_MAX_DELAY: Final = timedelta(hours=4)
+"""Covers the flexible window and all retries. An older event was sent again by a person."""
 _MAX_PROBLEMS: Final = 3
 
 

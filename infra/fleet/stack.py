@@ -16,7 +16,7 @@ from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import FleetScanTarget
 from driftwarden.fleet.organization import READER_ROLE_NAME
-from driftwarden.reports.storage.keys import FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key
+from driftwarden.reports.storage.keys import DIGEST_QUEUE, FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key
 
 from ..config.layout import get_fleets_stack_name
 from ..config.models import DeploymentConfig, ScheduledFleet
@@ -72,6 +72,7 @@ SCANNER_WRITE_PREFIXES = (
     "ownership",
     "rules",
     "events/scan",
+    "digest/queue",
 )
 """Reports bucket prefixes that the fleet scanner writes to."""
 
@@ -232,6 +233,7 @@ class FleetInfrastructure(Construct):
         if any(fleet.chat for fleet in self._fleets):
             topics.append(get_chat_topic_arn(defaults))
         yield iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=topics)
+        yield iam.PolicyStatement(actions=["s3:PutObject"], resources=[f"{self._reports}/{DIGEST_QUEUE}*"])
         yield allow_key_use(self._shared.key.key_arn, "s3", "sns", "sqs")
 
     def _get_document_arns(self, *kinds: str) -> list[str]:
@@ -344,7 +346,7 @@ class FleetInfrastructure(Construct):
             suppress_wildcard_arns(
                 function.role, OWNER_TOPIC_JUSTIFICATION, *get_owner_topic_arns(self._shared.defaults)
             )
-        fleet_documents = [f"{self._reports}/{kind}*" for kind in (FLEETS, RUNS)]
+        fleet_documents = [f"{self._reports}/{kind}*" for kind in (DIGEST_QUEUE, FLEETS, RUNS)]
         suppress_wildcard_arns(
             self._coordinator.role,
             reason,

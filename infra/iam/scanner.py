@@ -11,6 +11,7 @@ from aws_cdk import aws_iam as iam
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.notifications.sinks.sns import get_owner_topic_prefix
 from driftwarden.reports.storage.keys import (
+    DIGEST_QUEUE,
     OWNERSHIP,
     PAGES,
     REPORTS,
@@ -99,7 +100,7 @@ def build_output_statements(
         f"{outputs.reports}/{build_rule_record_key(uri)}" for uri in _list_rule_files(watched, outputs)
     )
     shared_arns = [get_ownership_arn(watched, outputs), *records]
-    yield _allow("UpdateSharedObjects", ["s3:GetObject", "s3:PutObject"], shared_arns)
+    yield _allow("UpdateShared", ["s3:GetObject", "s3:PutObject"], shared_arns)
     yield _allow_snapshot_key(watched, outputs)
     yield _allow("ManageScanLease", ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"], [running])
     if watched.role_arn:
@@ -118,7 +119,7 @@ def build_output_statements(
         )
     if watched.event_bus:
         yield _allow("PublishEvents", ["events:PutEvents"], [get_event_bus_arn(watched.event_bus)])
-    yield _allow("SendToDeadLetterQueue", ["sqs:SendMessage"], [outputs.dead_letter_queue])
+    yield _allow("SendFailures", ["sqs:SendMessage"], [outputs.dead_letter_queue])
     if watched.watch_events:
         yield _allow("PostponeScans", ["sqs:GetQueueUrl", "sqs:SendMessage"], [outputs.changes_queue])
 
@@ -213,11 +214,11 @@ def _allow_snapshot_key(watched: WatchedStack, outputs: ScannerOutputArns) -> ia
 
 
 def get_report_arns(watched: WatchedStack, outputs: ScannerOutputArns) -> tuple[str, ...]:
-    """Return the S3 ARN patterns of the stack's JSON and HTML reports and of its events."""
+    """Return the S3 ARN patterns of the stack's JSON and HTML reports, events and queued changes."""
     latest = build_latest_key(get_stack_id(watched))
     stack_path = latest.removeprefix("latest/").removesuffix(".json")
     # A `*` for the day would also match the keys of other stacks.
-    folders = (REPORTS, PAGES, f"{SCAN_LOG}????-??-??/")
+    folders = (REPORTS, PAGES, DIGEST_QUEUE, f"{SCAN_LOG}????-??-??/")
     return tuple(f"{outputs.reports}/{folder}{stack_path}/*" for folder in folders)
 
 
@@ -230,10 +231,11 @@ def get_nested_stack_arns(watched: WatchedStack, arns: Iterable[str]) -> list[st
     """Convert a stack's ARNs in the reports bucket to patterns for its nested stacks.
 
     Returns:
-        The `arns` that contain `/{region}/{stack}`, with `~*` after the stack name.
+        The `arns` that contain `/{region}/{stack}`, cut after the stack name and ending in `~*`. Each
+        pattern is listed once, because the size of a role's inline policy is limited.
     """
     path = f"/{watched.region}/{watched.ref.qualified_name}"
-    return [f"{path}~*".join(arn.rsplit(path, 1)) for arn in arns if path in arn]
+    return list(dict.fromkeys(f"{arn.rpartition(path)[0]}{path}~*" for arn in arns if path in arn))
 
 
 def get_state_arns(watched: WatchedStack) -> list[str]:

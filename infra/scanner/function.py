@@ -63,7 +63,7 @@ from ..shared.logical_ids import allocate_logical_id, override_logical_id
 
 
 @jsii.implements(lambda_.IDestination)
-class _QueueDestination:
+class QueueDestination:
     """An SQS destination that, unlike the CDK's, adds no grants to the least-privilege role."""
 
     def __init__(self, queue: sqs.IQueue) -> None:
@@ -187,7 +187,7 @@ class ScannerFunction(Construct):
 
     def _add_failure_destination(self, failures: sqs.IQueue) -> None:
         self.function.configure_async_invoke(
-            retry_attempts=0, max_event_age=cdk.Duration.hours(1), on_failure=_QueueDestination(failures)
+            retry_attempts=0, max_event_age=cdk.Duration.hours(1), on_failure=QueueDestination(failures)
         )
         override_logical_id(
             self.function.node.find_child("EventInvokeConfig"), allocate_logical_id(self, "Invocations")

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import zlib
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, Final
 
@@ -15,19 +16,21 @@ from constructs import Construct
 
 from driftwarden.fleet.deployment import ScanTarget, StackScanTarget
 
+from ..config.common import CommonSettings
 from ..config.cron import MAX_WINDOW_MINUTES, compute_intervals, compute_max_interval
-from ..config.models import ScheduledFleet, WatchedStack
+from ..config.models import WatchedStack
 from ..iam.principals import allow_key_use, create_service_principal
 from ..iam.scanner import get_stack_id, get_state_bucket_name
 from ..shared.context import DeploymentResources
 from ..shared.logical_ids import allocate_logical_id, override_logical_id
 
-_STACK_WINDOW_PERCENTAGE: Final = 90
-"""Part of the interval over which the scans of listed stacks are spread. The rest lets a scan finish."""
-_FLEET_WINDOW_PERCENTAGE: Final = 25
-"""A fleet's run spreads its own scans, so it needs most of the interval to finish."""
+_WINDOW_PERCENTAGE: Final = 25
+"""Part of the interval in which a scan starts. With more, an hourly scan could not wait for an author."""
 _CRON_WINDOW_MINUTES: Final = 60
 """A cron expression names a time, so its scans stay close to that time."""
+_MINUTES_PER_HOUR: Final = 60
+_MAX_STACKS_PER_WINDOW: Final = 25
+"""This many stacks of 30 functions use a third of Lambda's API quota if they start within 15 minutes."""
 
 
 class SchedulerRole(Construct):
@@ -115,7 +118,7 @@ def create_schedule(
     construct_id: str,
     *,
     description: str,
-    settings: WatchedStack | ScheduledFleet,
+    settings: CommonSettings,
     shared: DeploymentResources,
     create_target: Callable[..., scheduler.IScheduleTarget],
     event: dict[str, Any],
@@ -162,20 +165,32 @@ def create_schedule(
     schedule.node.add_dependency(role.node.find_child("DefaultPolicy"))
 
 
-def compute_window_minutes(settings: WatchedStack | ScheduledFleet) -> int:
+def compute_window_minutes(settings: CommonSettings) -> int:
     """Return the flexible time window in minutes. Scans that are spread out compete less for API quotas."""
     shortest_interval = min(compute_intervals(settings.schedule))
-    if isinstance(settings, WatchedStack):
-        window = shortest_interval * _STACK_WINDOW_PERCENTAGE // 100
-    else:
-        window = shortest_interval * _FLEET_WINDOW_PERCENTAGE // 100
-
+    window = shortest_interval * _WINDOW_PERCENTAGE // 100
     if settings.schedule.startswith("cron"):
         return min(window, _CRON_WINDOW_MINUTES)
     return min(window, MAX_WINDOW_MINUTES)
 
 
-def compute_scan_interval(settings: WatchedStack | ScheduledFleet) -> int:
+def stagger_schedule(watched: WatchedStack, all_watched: Sequence[WatchedStack]) -> WatchedStack:
+    """Give an hourly stack a fixed minute, if too many stacks share its account and region for one window.
+
+    A `rate` schedule starts when it is created, so those of one deploy would have the same window.
+    """
+    account, region, name = watched.identity
+    neighbours = sum(other.identity[:2] == (account, region) for other in all_watched)
+    is_hourly = (
+        watched.schedule.startswith("rate") and compute_max_interval(watched.schedule) == _MINUTES_PER_HOUR
+    )
+    if not is_hourly or neighbours <= _MAX_STACKS_PER_WINDOW:
+        return watched
+    minute = zlib.crc32(name.encode()) % _MINUTES_PER_HOUR
+    return watched.model_copy(update={"schedule": f"cron({minute} * * * ? *)", "timezone": "UTC"})
+
+
+def compute_scan_interval(settings: CommonSettings) -> int:
     """Return the maximum minutes between two scans, including the flexible time window."""
     schedule = settings.schedule
     return compute_max_interval(schedule) + compute_window_minutes(settings)

@@ -11,7 +11,7 @@ from ..iam.nag import suppress_findings
 
 
 class DeadLetterQueue(Construct):
-    """SQS queue that retains failed schedule, scanner and coordinator events for 14 days."""
+    """SQS queue that retains failed schedule, scanner, coordinator and digest events for 14 days."""
 
     def __init__(self, scope: Construct, construct_id: str, *, key: kms.IKey) -> None:
         super().__init__(scope, construct_id)

@@ -30,6 +30,7 @@ _SCAN_PREFIXES: Final = (
     "accounts",
     "runs",
     "events",
+    "digest",
 )
 _NONCURRENT_VERSION_DAYS: Final = 30
 _RUN_DAYS: Final = 30

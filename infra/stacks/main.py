@@ -30,6 +30,7 @@ from ..iam.scanner import get_urgent_topic_name
 from ..iam.users import UserPolicies
 from ..organization.hub_reverter import add_hub_reverter
 from ..scanner.change_events import ChangeEventPipeline
+from ..scanner.digest import DailyDigest
 from ..scanner.monitoring import DeploymentMonitoring, create_delivery_alarm
 from ..shared.context import DeploymentResources
 from ..shared.dead_letter_queue import DeadLetterQueue
@@ -117,7 +118,7 @@ def create_chat_topic(scope: Construct, common: DeploymentResources) -> None:
 
 
 class DriftwardenStack(DeploymentStack):
-    """Stack with the shared resources and, if configured, the approval gate and change event pipeline."""
+    """Stack with the shared resources, the digest, and any approval gate and change event pipeline."""
 
     def __init__(self, scope: cdk.App, *, config: DeploymentConfig, target: BuildTarget) -> None:
         defaults = config.defaults
@@ -132,18 +133,18 @@ class DriftwardenStack(DeploymentStack):
         """ARNs imported by the other stacks. These resources must never be replaced."""
         cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.dead_letter_queue.queue_url)
 
-        watches_events = any(table.watch_events for table in config.tables)
-        if not config.allows_reverts and not watches_events:
-            return
-
         shared = add_code_assets(self, self.common)
+        digest = DailyDigest(self, "Digest", stacks=config.stacks, shared=shared)
+        if config.fleets:
+            digest.add_fleets(config.fleets)
+
         gate = None
         if config.allows_reverts:
             gate = ApprovalWorkflow(self, "Gate", config=config, shared=shared)
         if any(fleet.revert_units for fleet in config.fleets):
             add_hub_reverter(self, config, self.common)
 
-        if watches_events:
+        if any(table.watch_events for table in config.tables):
             changes = ChangeEventPipeline(
                 self,
                 "Changes",

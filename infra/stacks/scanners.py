@@ -12,7 +12,7 @@ from ..config.models import DeploymentConfig, WatchedStack
 from ..iam.reads import create_shared_read_policies, uses_default_read_policy
 from ..scanner.function import ScannerFunction
 from ..scanner.monitoring import ScannerAlarms
-from ..scanner.schedule import ScanSchedule, SchedulerRole
+from ..scanner.schedule import ScanSchedule, SchedulerRole, stagger_schedule
 from ..scanner.settings import add_stack_settings
 from ..shared.context import FunctionResources
 from ..shared.stack import DeploymentStack, add_code_assets
@@ -55,7 +55,7 @@ class ScannerGroup:
         ScanSchedule(
             self._scope,
             f"Schedule-{suffix}",
-            watched=watched,
+            watched=stagger_schedule(watched, all_watched),
             shared=self._shared,
             scanner=scanner.function,
             manual_arn=scanner.manual_arn,

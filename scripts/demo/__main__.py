@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import sys
+from datetime import UTC, datetime
 from typing import Final
 
 from scripts.demo.sample_stack import SampleStack
-from scripts.demo.walkthrough import CheckFailed, Inbox, ProgressPrinter, Walkthrough
+from scripts.demo.walkthrough import CheckFailed, Inbox, ProgressPrinter, Walkthrough, format_message
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.edits import EDITS, apply_edits
 from scripts.emulator.orders import ORDERS, deploy_orders, set_variables
@@ -50,6 +51,8 @@ def main() -> None:
         progress.print_detail(log)
         if not all(event in log for event in ("opened", "requested", "approved", "reverted", "ended")):
             raise CheckFailed("The event log lacks a step of the revert.")
+
+        _show_digest(emulator, deployment, walkthrough)
 
         progress.print_step("Create the stack Sample from a YAML template, and make a hotfix to its queue")
         sample = SampleStack("Sample", emulator.client)
@@ -102,6 +105,25 @@ def _revert_one_finding(walkthrough: Walkthrough) -> None:
     progress.print_detail(output)
     if "WebGroup" in output or "PrivateSubnet" not in output:
         raise CheckFailed("The revert did not change exactly the requested finding.")
+
+
+def _show_digest(emulator: Emulator, deployment: Deployment, walkthrough: Walkthrough) -> None:
+    progress = walkthrough.progress
+    progress.print_step(f"Edit {ORDERS} before each of three scheduled scans. Only the first edit alerts")
+    for level in ("debug", "trace", "error"):
+        set_variables(emulator, LOG_LEVEL=level)
+        progress.print_detail(f"{ORDERS}/Worker: set LOG_LEVEL to {level}")
+        deployment.scan(ORDERS, scheduledTime=datetime.now(UTC).isoformat())
+
+    progress.print_step("Send the daily digest now. It has the other edits, and open critical findings")
+    response = deployment.send_digest()
+    if not response.get("sent"):
+        raise CheckFailed(f"No digest was sent: {response}")
+    digest = walkthrough.inbox.wait_for("The digest", lambda body: body.get("kind") == "digest")
+    text = format_message(digest)
+    progress.print_detail(f"Subject: {digest['subject']}\n\n{text}")
+    if "LOG_LEVEL" not in text:
+        raise CheckFailed("The digest lacks the edits.")
 
 
 if __name__ == "__main__":

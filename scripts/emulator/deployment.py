@@ -150,6 +150,13 @@ class Deployment:
         )
         return dict(json.loads(response["Payload"].read()))
 
+    def send_digest(self) -> dict[str, Any]:
+        """Invoke the digest function synchronously and return its response."""
+        response = self._emulator.client("lambda").invoke(
+            FunctionName=self.outputs["DigestFunctionArn"], Payload=b"{}"
+        )
+        return dict(json.loads(response["Payload"].read()))
+
     def find_scanner(self, stack: str) -> str:
         """Return the name of a stack's scanner function."""
         pages = self._emulator.client("lambda").get_paginator("list_functions").paginate()

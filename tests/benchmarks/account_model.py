@@ -72,10 +72,11 @@ class AccountModel:
         self._buckets: dict[tuple[str, str], QuotaBucket] = {}
         self._scans: list[_Scan] = []
 
-    def run_scheduled(self, stacks: int, window_minutes: int) -> Usage:
-        """Start each scan at a random time in a flexible time window."""
-        for _ in range(stacks):
-            self._start(self._scan_each(iter([0])), self._random.uniform(0, window_minutes * 60))
+    def run_scheduled(self, start_minutes: list[int], window_minutes: int) -> Usage:
+        """Start each scan at a random time in the flexible time window after its minute of the hour."""
+        for minute in start_minutes:
+            delay = self._random.uniform(0, window_minutes)
+            self._start(self._scan_each(iter([0])), (minute + delay) % 60 * 60)
         return self._run()
 
     def run_fleet(self, stacks: int, concurrency: int) -> Usage:

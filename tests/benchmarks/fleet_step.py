@@ -1,4 +1,4 @@
-"""Run one step of the fleet function, and write its response, peak memory and CPU time to a file.
+"""Run one step of the fleet function or the digest, and write its response, peak memory and CPU time.
 
 Usage: python -m tests.benchmarks.fleet_step DIRECTORY
 
@@ -14,6 +14,7 @@ import sys
 import time
 from collections import Counter
 from datetime import UTC, datetime, timedelta
+from importlib import import_module
 from io import BytesIO
 from pathlib import Path
 from types import SimpleNamespace
@@ -24,8 +25,6 @@ from botocore.awsrequest import AWSResponse
 from botocore.client import BaseClient
 from botocore.httpsession import URLLib3Session
 from urllib3 import HTTPResponse
-
-from coordinate_fleet.handler import handler
 
 CONTEXT: Final[Any] = SimpleNamespace(
     function_name="driftwarden",
@@ -51,7 +50,7 @@ class DiskBucket:
         return sorted(unquote(path.name) for path in self._directory.glob(f"{quote(prefix, safe='')}*"))
 
     def send(self, request: Any) -> AWSResponse:
-        """Answer a GetObject, PutObject or ListObjectsV2 request."""
+        """Answer a GetObject, PutObject, DeleteObject or ListObjectsV2 request."""
         url = urlsplit(request.url)
         if not (key := unquote(url.path[1:])):
             return _build_response(200, self._list_page(dict(parse_qsl(url.query))))
@@ -60,6 +59,9 @@ class DiskBucket:
         expected = request.headers.get("If-Match")
         if (expected and expected.decode() != etag) or (etag and "If-None-Match" in request.headers):
             return _build_response(412, b"<Error><Code>PreconditionFailed</Code></Error>")
+        if request.method == "DELETE":
+            path.unlink()
+            return _build_response(204, b"")
         if request.method == "PUT":
             with path.open("wb") as file:
                 # The body has the `aws-chunked` encoding: a line with the size, and then the data.
@@ -128,6 +130,7 @@ def main(directory: Path) -> None:
 
     BaseClient._make_api_call = call
     URLLib3Session.send = lambda _, request: bucket.send(request)
+    handler = import_module(f"{request['function']}.handler").handler
     response = handler(request["event"], CONTEXT)
     # `ru_maxrss` would include the memory of the parent process at the time of the fork.
     (kilobytes,) = re.findall(r"VmHWM:\s+(\d+)", Path("/proc/self/status").read_text(encoding="utf-8"))

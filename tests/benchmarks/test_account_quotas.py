@@ -18,7 +18,7 @@ from driftwarden.scan.read.quotas import BACKGROUND_SHARE, INTERACTIVE_SHARE
 from driftwarden.scan.stack import scan_stacks
 from infra.config.cron import compute_max_interval
 from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
-from infra.scanner.schedule import compute_window_minutes
+from infra.scanner.schedule import compute_window_minutes, stagger_schedule
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.benchmarks.account_model import AccountModel, Usage
 from tests.benchmarks.history import append_history
@@ -76,9 +76,12 @@ def report_worst(name: str, runs: list[Usage], capsys: pytest.CaptureFixture[str
 def test_listed_stacks_leave_half_of_each_quota(
     benchmark: Any, requests: dict[str, Requests], mix: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    window = compute_window_minutes(WatchedStack(name="Shop", region=REGION))
+    listed = [WatchedStack(name=f"Shop{n}", region=REGION, source="cdkd") for n in range(STACKS)]
+    stacks = [stagger_schedule(stack, listed) for stack in listed]
+    minutes = [int(stack.schedule.removeprefix("cron(").split()[0]) for stack in stacks]
+    window = compute_window_minutes(stacks[0])
     models = [AccountModel(requests[mix], share=BACKGROUND_SHARE, seed=seed) for seed in SEEDS]
-    runs = benchmark.pedantic(lambda: [model.run_scheduled(STACKS, window) for model in models])
+    runs = benchmark.pedantic(lambda: [model.run_scheduled(minutes, window) for model in models])
     worst = report_worst(f"{mix}, listed", runs, capsys)
     assert worst.incomplete == 0
     assert worst.share <= 0.5
@@ -102,5 +105,5 @@ def test_crowded_scans_are_incomplete(
 ) -> None:
     """The control: the model loses reads if scans start within 15 minutes and each uses a whole quota."""
     model = AccountModel(requests["30 functions"], share=INTERACTIVE_SHARE, seed=0)
-    run = benchmark.pedantic(lambda: model.run_scheduled(STACKS, 15))
+    run = benchmark.pedantic(lambda: model.run_scheduled([0] * STACKS, 15))
     assert report_worst("30 functions, in 15 minutes", [run], capsys).incomplete > 0

@@ -1,4 +1,4 @@
-"""Measure the memory and CPU time of discovery and the summary, for 10,000 stacks with 12 findings each.
+"""Measure the memory and CPU time of discovery, the summary and the digest, for 10,000 stacks of 12 findings.
 
 The real scanner scans one stack, and its results are copied for the others. Each step then runs in a new
 process (see `fleet_step.py`). Set FLEET_STEP_STACKS to another multiple of 200 to change the size.
@@ -25,16 +25,28 @@ from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.fleet.inventory import build_scan_request
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR
-from driftwarden.reports.storage.keys import FLEETS, HISTORIES, build_history_key, build_latest_key
+from driftwarden.notifications.digest.queue import ChangeBatch
+from driftwarden.notifications.digest.state import DigestState
+from driftwarden.reports.storage.keys import (
+    DIGEST_PAGES,
+    DIGEST_QUEUE,
+    DIGEST_STATE_KEY,
+    FLEETS,
+    HISTORIES,
+    build_history_key,
+    build_latest_key,
+)
 from scan_stack.handler import handler as scan_stack
 from tests.benchmarks.fleet_step import CONTEXT, DiskBucket
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.tool_estate import REGION, MemoryAccount, build_queue
+from tests.support.notifications.digests import build_change
 from tests.support.paths import ROOT
 
 STACKS: Final = int(os.environ.get("FLEET_STEP_STACKS", "10000"))
 FINDINGS: Final = 12
+CHANGES: Final = 10
 MAX_MEGABYTES: Final = 400
 MAX_SECONDS: Final = 120
 
@@ -76,7 +88,11 @@ class LargeFleet:
     def run_step(self, step: str, run: str) -> Any:
         """Run a step in a new process, and return its `response`, `megabytes`, `seconds` and `calls`."""
         roles = [f"arn:aws:iam::{account}:role/driftwarden-reader" for account in _ACCOUNTS]
-        request = {"event": self.build_event(step, run, role_arns=roles), "stacks": _NAMES}
+        return self.invoke("coordinate_fleet", self.build_event(step, run, role_arns=roles))
+
+    def invoke(self, function: str, event: dict[str, Any]) -> Any:
+        """Run the handler of a package like `run_step`."""
+        request = {"function": function, "event": event, "stacks": _NAMES}
         (self._directory / "request.json").write_text(json.dumps(request))
         subprocess.run([*_COMMAND, str(self._directory)], check=True)
         return json.loads((self._directory / "result.json").read_bytes())
@@ -96,6 +112,27 @@ class LargeFleet:
             own = dict(zip(original, _list_identifiers(history, stack, f"{number:08X}"), strict=True))
             for build_key, parts in texts.items():
                 self._bucket.get_path(build_key(stack)).write_text("".join(own.get(p, p) for p in parts))
+
+    def prepare_digest(self) -> None:
+        """Queue `CHANGES` edits of every stack, in objects of 100, and make the weekly list due."""
+        places = list(product(_ACCOUNTS, _REGIONS, _NAMES))
+        for hour, start in product(range(CHANGES), range(0, STACKS, 100)):
+            changes = [
+                build_change(
+                    hour,
+                    account=account,
+                    region=region,
+                    stack=name,
+                    source="cloudformation",
+                    finding_id=f"{account}-{region}-{name}",
+                    authors=[f"role Release in {account}"],
+                )
+                for account, region, name in places[start : start + 100]
+            ]
+            path = self._bucket.get_path(f"{DIGEST_QUEUE}{hour}-{start}.json")
+            path.write_bytes(ChangeBatch(changes=changes).to_json_bytes())
+        state = DigestState(next_weekly_on="2025-01-01")
+        self._bucket.get_path(DIGEST_STATE_KEY).write_bytes(state.to_json_bytes())
 
     def touch_histories(self, step: int) -> None:
         """Give every n-th history a new ETag, as a scan does."""
@@ -148,6 +185,35 @@ def _format_table(results: dict[str, Any]) -> str:
             f"{name:<32}{result['megabytes']:>6}{result['seconds']:>8}{reads:>8}{writes:>8}{messages:>10}"
         )
     return "\n".join([*lines, f"{'Limit':<32}{MAX_MEGABYTES:>6}{MAX_SECONDS:>8}"])
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory from /proc")
+def test_digest_of_a_large_fleet(
+    benchmark: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    use_fake_credentials(monkeypatch, REGION)
+    settings = {
+        "DIGEST_FLEETS": '{"all": true}',
+        "DIGEST_SETTINGS": '{"stacks": {}, "owners": []}',
+        "CHAT_TOPIC_ARN": f"arn:aws:sns:{REGION}:{ACCOUNT}:chat",
+    }
+    for name, value in (_ENVIRONMENT | settings).items():
+        monkeypatch.setenv(name, value)
+    fleet = LargeFleet(tmp_path)
+    fleet.run_step("discover", "first")
+    fleet.copy_results(_scan_original(fleet))
+    fleet.prepare_digest()
+
+    result = benchmark.pedantic(lambda: fleet.invoke("send_digest", {}), rounds=1, iterations=1)
+
+    benchmark.extra_info.update(result)
+    with capsys.disabled():
+        print(f"\nDigest of {STACKS:,} stacks (five minutes at 512 MB are 87 CPU seconds): {result}")
+    bucket = DiskBucket(tmp_path)
+    pages = [bucket.get_path(key).read_bytes() for key in bucket.list_keys(DIGEST_PAGES)]
+    assert [page.count(b"\n  ") for page in pages] == [STACKS * (CHANGES + FINDINGS)] * 2
+    assert (result["response"]["sent"], bucket.list_keys(DIGEST_QUEUE)) == (2, [])
+    assert result["megabytes"] < MAX_MEGABYTES
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory from /proc")

@@ -22,6 +22,7 @@ from tests.support.e2e.change_events import build_change_event, send_change_even
 STACK: Final = "Shop"
 _TIMEOUT_SECONDS: Final = 120.0
 _SAMPLE_RESULTS: Final = {
+    "digest.json": (0, '"sent": '),
     "change.json": (0, '"messages": 1'),
     "decide-approve.json": (1, "Driftwarden-decide --input file://"),
     "decide-reject.json": (1, "Driftwarden-decide --input file://"),

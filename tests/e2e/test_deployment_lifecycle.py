@@ -63,7 +63,8 @@ class Terminal:
         schedules = (
             client.get_schedule(Name=entry["Name"]) for entry in client.list_schedules()["Schedules"]
         )
-        return sorted(json.loads(entry["Target"]["Input"]).get("stack", "fleet") for entry in schedules)
+        targets = [entry["Target"] for entry in schedules if "Digest" not in entry["Target"]["Arn"]]
+        return sorted(json.loads(target["Input"]).get("stack", "fleet") for target in targets)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -149,4 +150,4 @@ def assert_doctor_notices_a_stopped_scanner(terminal: Terminal) -> None:
             functions.put_function_concurrency(FunctionName=arn, ReservedConcurrentExecutions=0)
     alarms = [alarm["AlarmName"] for alarm in cloudwatch.describe_alarms()["MetricAlarms"]]
     cloudwatch.delete_alarms(AlarmNames=[name for name in alarms if "-fleets-" in name])
-    assert terminal.list_failed_checks() == ["schedules", "concurrency", "alarms"]
+    assert terminal.list_failed_checks() == ["digest", "schedules", "concurrency", "alarms"]

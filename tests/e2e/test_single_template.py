@@ -6,7 +6,10 @@ from typing import Any, Final
 
 import pytest
 
+from driftwarden.notifications.digest.queue import ChangeBatch
+from driftwarden.reports.storage.keys import DIGEST_QUEUE
 from scripts.demo.sample_stack import SampleStack
+from scripts.demo.walkthrough import Inbox
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from scripts.install import command
@@ -14,6 +17,7 @@ from tests.support.e2e import migration
 from tests.support.e2e.gate import GateDriver
 from tests.support.e2e.install import load_package, run_install
 from tests.support.e2e.on_call import Person, respond_to_alert
+from tests.support.notifications.digests import build_change
 
 STACK: Final = "drift-check"
 BILLING: Final = """
@@ -81,6 +85,20 @@ def create_findings(gate: GateDriver, queue: str) -> Any:
     return findings
 
 
+def check_digest(gate: GateDriver) -> None:
+    """The function's own role can read all its objects, publish, and empty the queue."""
+    s3, bucket = gate.emulator.client("s3"), gate.deployment.outputs["ReportsBucket"]
+    batch = ChangeBatch(changes=[build_change(account=ACCOUNT, stack="Billing", source="cloudformation")])
+    s3.put_object(Bucket=bucket, Key=f"{DIGEST_QUEUE}edit.json", Body=batch.to_json_bytes())
+    response = gate.deployment.send_digest()
+    assert response.get("sent") == 1, response
+    inbox = Inbox(gate.emulator.client("sqs"), gate.deployment.alerts_queue)
+    digest = inbox.wait_for("The digest", lambda body: body["kind"] == "digest")
+    assert "role Tuner" in [line.get("author") for line in digest["digest"]]
+    assert digest["notes"] == []
+    assert not s3.list_objects_v2(Bucket=bucket, Prefix=DIGEST_QUEUE).get("Contents")
+
+
 def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced(
     monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
@@ -116,6 +134,7 @@ def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced(
         )
 
         before = create_findings(gate, queue)
+        check_digest(gate)
         migration.run_block(emulator, migration.PREPARE, STACK)
         waiting = list_running_executions(emulator)
         assert waiting, "the reminder outlasts the decision"

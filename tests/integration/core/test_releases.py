@@ -22,6 +22,8 @@ from driftwarden.findings.scan_lease import _StoredLease
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import FleetReport
+from driftwarden.notifications.digest.queue import ChangeBatch
+from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts
@@ -73,7 +75,7 @@ MODELS: dict[str, type[VersionedModel]] = {
 }
 """By key prefix."""
 
-UNRELEASED: tuple[type[VersionedModel], ...] = (StoredMoveIndex,)
+UNRELEASED: tuple[type[VersionedModel], ...] = (ChangeBatch, DigestState, StoredMoveIndex)
 """No release has written these yet. Move them to `MODELS` when you record the objects of the next one."""
 
 
@@ -95,7 +97,8 @@ def test_every_stored_object_is_listed() -> None:
 
 @pytest.mark.parametrize("model", UNRELEASED)
 def test_unreleased_object_is_read_unless_its_version_is_newer(model: type[VersionedModel]) -> None:
-    check_compatibility(model, json.loads(model.model_validate({}).to_json_bytes()))
+    required: dict[str, Any] = {name: [] for name, field in model.model_fields.items() if field.is_required()}
+    check_compatibility(model, json.loads(model.model_validate(required).to_json_bytes()))
 
 
 @pytest.mark.parametrize(("key", "step"), [(INVENTORY, "discover"), (FLEET_REPORT, "summarize")])

@@ -112,10 +112,11 @@ def test_description_must_be_json_and_from_this_region(replaced: Path) -> None:
 def test_locks_reports_and_the_old_stack_are_left_behind(replaced: Path) -> None:
     control = {"ignore.toml", "acceptances/1/r/Shop.json"}
     reports = {build_history_key(SHOP), build_snapshot_key(SHOP), "events/scan/1", "fleets/all/alerts.json"}
+    reports |= {"digest/queue/1", "digest/state.json"}
     put("old-control", *control, "locks/1/r/Shop.json")
     put("old-reports", *reports, build_history_key(OWN), build_snapshot_backup_key(OWN))
     put("old-reports", "reports/1", "running/1", "fleets/all/inventory.json")
-    assert copy(replaced).startswith("Copied 6 objects")
+    assert copy(replaced).startswith("Copied 8 objects")
     assert (set(read_bucket("new-control")), set(read_bucket("new-reports"))) == (control, reports)
 
 

@@ -143,13 +143,14 @@ def test_writes_are_limited_to_own_stack_keys(example: SynthesizedApp) -> None:
         ("reports", "/*"),
         ("events/scan/????-??-??", "/*"),
         ("pages", "/*"),
+        ("digest/queue", "/*"),
         ("snapshots", ".json.backup"),
     ]
     expected += [(kind, ".json") for kind in ("latest", "running", "findings", "snapshots", "names")]
     assert {(kind, key) for kind, _, key in parts} == {
-        (f"/{kind}/", f"/eu-central-1/{name}{suffix}")
+        (f"/{kind}/", f"/eu-central-1/{name}")
         for kind, suffix in expected
-        for name in ("Shop", "Shop~*")
+        for name in (f"Shop{suffix}", "Shop~*")
     }
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from infra.config.models import load_config
 from infra.scanner.monitoring import compute_evaluation_periods
-from infra.scanner.schedule import compute_scan_interval, compute_window_minutes
+from infra.scanner.schedule import compute_scan_interval, compute_window_minutes, stagger_schedule
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.infra.templates import find_by_prefix
 
@@ -30,10 +30,12 @@ def test_each_stack_has_function_role_and_schedule(example: SynthesizedApp, stac
 
 def test_there_are_no_other_functions_and_schedules(example: SynthesizedApp) -> None:
     functions = [
-        f for f in example.find_resources("AWS::Lambda::Function") if not f.startswith(("Gate", "Changes"))
+        f
+        for f in example.find_resources("AWS::Lambda::Function")
+        if not f.startswith(("Gate", "Changes", "Digest"))
     ]
     assert len(functions) == len(STACKS)
-    assert len(example.find_resources("AWS::Scheduler::Schedule")) == len(STACKS)
+    assert len(example.find_resources("AWS::Scheduler::Schedule")) == len([*STACKS, "digest"])
 
 
 @pytest.mark.parametrize("stack", STACKS)
@@ -81,7 +83,7 @@ def test_failures_go_to_dead_letter_queue(example: SynthesizedApp) -> None:
         assert schedule["Target"]["DeadLetterConfig"] == {"Arn": queue_arn}
     configured = example.find_resources("AWS::Lambda::EventInvokeConfig").values()
     assert [c["DestinationConfig"]["OnFailure"]["Destination"] for c in configured] == [queue_arn] * len(
-        STACKS
+        [*STACKS, "digest"]
     )
 
 
@@ -174,7 +176,7 @@ def test_missed_scan_alarm_does_not_fire_on_first_deploy(example: SynthesizedApp
     assert {(a["TreatMissingData"], a["ComparisonOperator"]) for a in silent} == {
         ("missing", "LessThanThreshold")
     }
-    assert [a["InsufficientDataActions"] for a in silent] == [[{"Ref": topic}]] * len(STACKS)
+    assert [a["InsufficientDataActions"] for a in silent] == [[{"Ref": topic}]] * len([*STACKS, "digest"])
     assert not [key for key, alarm in alarms.items() if "OKActions" in alarm]
 
 
@@ -222,7 +224,7 @@ def test_weekly_schedules_have_no_missed_scan_alarm(
     ("expression", "window"),
     [
         ("rate(1 minute)", {"Mode": "OFF"}),
-        ("rate(1 hour)", {"Mode": "FLEXIBLE", "MaximumWindowInMinutes": 54}),
+        ("rate(1 hour)", {"Mode": "FLEXIBLE", "MaximumWindowInMinutes": 15}),
     ],
 )
 def test_flexible_time_window(
@@ -231,27 +233,41 @@ def test_flexible_time_window(
     config = write_config(
         f'[[stacks]]\nsource = "cdkd"\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n'
     )
-    (schedule,) = synthesize(config, tmp_path / "out").find_resources("AWS::Scheduler::Schedule").values()
-    assert schedule["FlexibleTimeWindow"] == window
+    schedules = synthesize(config, tmp_path / "out").find_resources("AWS::Scheduler::Schedule")
+    assert find_by_prefix(schedules, "Schedule")["FlexibleTimeWindow"] == window
 
 
 @pytest.mark.parametrize(
-    ("defaults", "stack", "fleet"),
+    ("defaults", "minutes"),
     [
-        ("", 54, 15),
-        ('schedule = "rate(6 hours)"', 324, 90),
-        ('schedule = "rate(7 days)"', 1440, 1440),
-        ('schedule = "cron(0 3 * * ? *)"', 60, 60),
-        ('schedule = "cron(0/10 9-17 ? * MON-FRI *)"', 9, 2),
+        ("", 15),
+        ('schedule = "rate(6 hours)"', 90),
+        ('schedule = "rate(7 days)"', 1440),
+        ('schedule = "cron(0 3 * * ? *)"', 60),
+        ('schedule = "cron(0/10 9-17 ? * MON-FRI *)"', 2),
     ],
 )
 def test_scans_are_spread_over_the_shortest_interval(
-    write_config: Callable[[str], Path], defaults: str, stack: int, fleet: int
+    write_config: Callable[[str], Path], defaults: str, minutes: int
 ) -> None:
     tables = '[[stacks]]\nsource = "cdkd"\nname = "A"\nregion = "us-east-1"\n[[fleets]]\nname = "all"\n'
     config = load_config(write_config(f"[defaults]\n{defaults}\n{tables}"))
-    assert compute_window_minutes(config.stacks[0]) == stack
-    assert compute_window_minutes(config.fleets[0]) == fleet
+    assert compute_window_minutes(config.stacks[0]) == minutes
+    assert compute_window_minutes(config.fleets[0]) == minutes
+
+
+@pytest.mark.parametrize(
+    ("count", "schedule", "is_staggered"),
+    [(25, "rate(1 hour)", False), (26, "rate(1 hour)", True), (26, "cron(5 * * * ? *)", False)],
+)
+def test_many_hourly_stacks_start_at_different_minutes(
+    write_config: Callable[[str], Path], count: int, schedule: str, is_staggered: bool
+) -> None:
+    tables = "".join(f'[[stacks]]\nname = "S{n}"\nregion = "us-east-1"\n' for n in range(count))
+    config = load_config(write_config(f'[defaults]\nsource = "cdkd"\nschedule = "{schedule}"\n{tables}'))
+    stacks = [stagger_schedule(stack, config.stacks) for stack in config.stacks]
+    assert (len({stack.schedule for stack in stacks}) > 15) == is_staggered
+    assert set(map(compute_scan_interval, stacks)) == {75}
 
 
 def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path], tmp_path: Path) -> None:
@@ -268,12 +284,14 @@ def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path]
     assert sorted(a["MetricName"] for a in alarms.values()) == [
         "AlertsWithoutSubscriber",
         "ApproximateNumberOfMessagesVisible",
+        "Errors",
+        "Invocations",
         "NumberOfNotificationsFailed",
         "NumberOfNotificationsFailed",
         "ScanSeconds",
         "ScanSeconds",
     ]
-    functions = assembly.find_resources("AWS::Lambda::Function").values()
+    functions = [f for key, f in assembly.find_resources("AWS::Lambda::Function").items() if "Scan" in key]
     assert {f["Environment"]["Variables"]["METRICS"] for f in functions} == {"deployment"}
     assert all("CONTROL_BUCKET" in f["Environment"]["Variables"] for f in functions), "it has the reminders"
     assert {f["Environment"]["Variables"]["HEARTBEAT_URL"] for f in functions} == {"https://switch.test/a"}

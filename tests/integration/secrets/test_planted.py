@@ -165,6 +165,17 @@ class TestScanner:
         assert '"Drifted"' in outputs["scan: printed"]
         assert_no_leaks(outputs)
 
+    def test_digest(
+        self, planted: LeakHarness, assert_no_leaks: Check, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        settings = {"stacks": {f"123456789012/us-east-1/{STACK}": True}, "owners": []}
+        monkeypatch.setenv("DIGEST_SETTINGS", json.dumps(settings))
+        planted.run_scanner()
+        outputs = planted.run_digest()
+        assert {"digest: email", "digest: sqs", "digest: chat"} <= outputs.keys()
+        assert any(name.startswith("s3 pages/digests/") for name in outputs)
+        assert_no_leaks(outputs)
+
 
 class TestApprovalGate:
     def test_plan_notifications_documents_and_logs(

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from types import SimpleNamespace
 from typing import Any
 
+import boto3
 import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
@@ -20,8 +21,11 @@ import execute_revert.handler
 import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
+import send_digest.handler
 from driftwarden.cli.main import main
+from driftwarden.notifications.digest.state import DigestState
 from driftwarden.remediation.plan.checks import ResourceChecks
+from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
 from driftwarden.secrets import Redactor
 from tests.support.clients import get_client
 from tests.support.gate.step_functions import (
@@ -128,6 +132,12 @@ class LeakHarness:
     def run_scanner(self, **event: Any) -> Outputs:
         """Invoke the scanner Lambda function and return its outputs."""
         return self._invoke("scan", self._handlers.scan, {"stack": STACK, "region": REGION, **event})
+
+    def run_digest(self) -> Outputs:
+        """Invoke the digest function on the day of its weekly list, and return its outputs."""
+        state = DigestState(next_weekly_on="2025-01-01").to_json_bytes()
+        boto3.client("s3").put_object(Bucket=REPORTS_BUCKET, Key=DIGEST_STATE_KEY, Body=state)
+        return self._invoke("digest", send_digest.handler.handler, {})
 
     def run_gate(self, reason: str = "because") -> Iterator[tuple[str, Outputs]]:
         """Run a revert through the approval gate and yield each step's outputs. Stops if planning fails.

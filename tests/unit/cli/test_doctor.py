@@ -15,11 +15,14 @@ from botocore.stub import Stubber
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor.run import run_checks
 from driftwarden.core.errors import StateNotFound
+from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import NotComparedCause, Outcome, StackRef
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, find_deployment
 from driftwarden.fleet.inventory import FleetMember, StackInventory
+from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata
+from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.secrets import Redactor
@@ -29,16 +32,25 @@ from tests.support.reports.builders import ScannedResource, make_report, make_re
 
 SHOP = StackRef("Shop", REGION)
 SCANNER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:scanner"
+DIGEST = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:digest"
 LAST_SCAN = f"last scan of Shop ({REGION})"
 
 
 def deploy() -> None:
     boto3.client("s3").create_bucket(Bucket="reports")
     topics = {"AlertsTopicArn": {"Ref": "Alerts"}, "AlarmsTopicArn": {"Ref": "Alarms"}}
-    create_stack("Driftwarden", "Driftwarden: test", ["Alerts", "Alarms"], ReportsBucket="reports", **topics)
+    create_stack(
+        "Driftwarden",
+        "Driftwarden: test",
+        ["Alerts", "Alarms"],
+        ReportsBucket="reports",
+        DigestFunctionArn=DIGEST,
+        **topics,
+    )
     for topic in ("Alerts", "Alarms"):
         boto3.client("sns").subscribe(TopicArn=TOPICS + topic, Protocol="sqs", Endpoint=INBOX)
     set_schedule("create_schedule", "ENABLED")
+    set_schedule("create_schedule", "ENABLED", "digest", DIGEST)
     target = StackScanTarget(
         name="Shop",
         arn=SCANNER,
@@ -54,13 +66,13 @@ def deploy() -> None:
     store_scan()
 
 
-def set_schedule(operation: str, state: str) -> None:
+def set_schedule(operation: str, state: str, name: str = "shop", function: str = SCANNER) -> None:
     getattr(boto3.client("scheduler"), operation)(
-        Name="shop",
+        Name=name,
         State=state,
         ScheduleExpression="rate(1 hour)",
         FlexibleTimeWindow={"Mode": "OFF"},
-        Target={"Arn": SCANNER, "RoleArn": f"arn:aws:iam::{ACCOUNT}:role/starter"},
+        Target={"Arn": function, "RoleArn": f"arn:aws:iam::{ACCOUNT}:role/starter"},
     )
 
 
@@ -108,6 +120,26 @@ def test_healthy_stacks_share_one_line(run: CliRunner) -> None:
         "OK    last scans of listed stacks: Recent and complete for 2 stacks."
     ]
     assert f"Driftwarden in {REGION} has 1 listed stack." in out
+
+
+def test_fails_for_a_disabled_digest(run: CliRunner) -> None:
+    deploy()
+    set_schedule("update_schedule", "DISABLED", "digest", DIGEST)
+    assert list(get_fixes(run)) == ["digest"]
+
+
+@pytest.mark.parametrize(
+    ("hours", "problems", "failed"),
+    [(25, [], []), (31, [], ["digest"]), (1, ["Publish failed."], ["digest"])],
+)
+def test_fails_for_a_late_or_failed_digest(
+    run: CliRunner, hours: int, problems: list[str], failed: list[str]
+) -> None:
+    deploy()
+    at = format_timestamp(datetime.now(UTC) - timedelta(hours=hours))
+    state = DigestState(finished_at=at, problems=problems)
+    ReportBucket(Clients(), "reports").put(DIGEST_STATE_KEY, state.to_json_bytes())
+    assert list(get_fixes(run)) == failed
 
 
 def test_fails_for_a_disabled_or_deleted_schedule(run: CliRunner) -> None:

@@ -18,6 +18,8 @@ from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
 
+MAX_DIGEST_INTERVAL: Final = timedelta(hours=30)
+"""A day, with a margin for the flexible window, retries and the end of daylight saving time."""
 _MAX_ATTEMPTS: Final = 5
 _WEEK: Final = timedelta(days=7)
 _Day = Annotated[str, AfterValidator(lambda text: date.fromisoformat(text).isoformat())]

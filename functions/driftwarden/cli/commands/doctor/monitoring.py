@@ -72,9 +72,14 @@ def _get_topic_name(arn: str) -> str:
     return arn.rsplit(":", maxsplit=1)[-1]
 
 
-def _check_schedules(deployment: Deployment) -> Iterator[Check]:
+def list_scheduled_arns(deployment: Deployment) -> set[str]:
+    """Return the targets of the enabled schedules in the deployment's region."""
     pages = deployment.clients.get_paginator("scheduler", "list_schedules").paginate(State="ENABLED")
-    scheduled = set(pages.search("Schedules[].Target.Arn"))
+    return set(pages.search("Schedules[].Target.Arn"))
+
+
+def _check_schedules(deployment: Deployment) -> Iterator[Check]:
+    scheduled = list_scheduled_arns(deployment)
     targets: list[ScanTarget] = [
         *deployment.list_targets(StackScanTarget),
         *deployment.list_targets(FleetScanTarget),

@@ -11,6 +11,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor import DoctorOptions
 from driftwarden.cli.commands.doctor.check import Check, build_failure, catch_errors
 from driftwarden.cli.commands.doctor.delivery import send_test_messages
+from driftwarden.cli.commands.doctor.digest import check_digest
 from driftwarden.cli.commands.doctor.monitoring import check_monitoring
 from driftwarden.cli.commands.doctor.scans import check_fleet, check_scanners
 from driftwarden.cli.commands.doctor.stacks import check_sources, check_unwatched
@@ -105,6 +106,7 @@ def _check_deployment(clients: Clients, name: str, *, send_test: bool) -> Iterat
     for fleet in fleets:
         yield from catch_errors(f"fleet {fleet.name}", check_fleet(deployment, fleet))
     yield from check_unwatched(deployment, scanners, fleets)
+    yield from catch_errors("digest", check_digest(deployment))
     yield from catch_errors("monitoring", check_monitoring(deployment))
     if any(target.uses_event_history for target in (*scanners, *fleets)):
         yield from catch_errors("CloudTrail event history", _check_event_history(clients))

@@ -1,0 +1,45 @@
+"""The `doctor` check of the daily digest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import UTC, datetime
+
+from driftwarden.cli.commands.doctor.check import Check
+from driftwarden.cli.commands.doctor.monitoring import list_scheduled_arns
+from driftwarden.core.deployment_outputs import DIGEST_OUTPUT
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.fleet.deployment import Deployment
+from driftwarden.notifications.digest.state import MAX_DIGEST_INTERVAL, DigestState
+from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY
+from driftwarden.reports.storage.s3 import ReportBucket
+
+
+def check_digest(deployment: Deployment) -> Iterator[Check]:
+    """Check that the digest has a schedule, and that its last run was recent and delivered everything."""
+    function = deployment.main.outputs.get(DIGEST_OUTPUT)
+    if not function:
+        yield Check("warn", "digest", "This deployment has no daily digest.", "Upgrade the deployment.")
+    elif function not in list_scheduled_arns(deployment):
+        fix = "Enable or restore it in EventBridge Scheduler."
+        yield Check("fail", "digest", "No enabled schedule starts the daily digest.", fix)
+    else:
+        yield _check_last_run(deployment.reports, function)
+
+
+def _check_last_run(bucket: ReportBucket, function: str) -> Check:
+    fix = f"See the log of {function}. The next digest has the changes that were not sent."
+    overdue = datetime.now(UTC) - MAX_DIGEST_INTERVAL
+    state = bucket.load(DIGEST_STATE_KEY, DigestState)
+    if state is None and any(bucket.list_objects(DIGEST_STATE_KEY)):
+        message = f"s3://{bucket.name}/{DIGEST_STATE_KEY} is denied or corrupt."
+        return Check("warn", "digest", message, "Check that you have s3:GetObject on it.")
+    if state is None or not state.finished_at:
+        if any(entry["LastModified"] < overdue for entry in bucket.list_objects(DIGEST_QUEUE)):
+            return Check("fail", "digest", "No run has finished, and changes have waited for a day.", fix)
+        return Check("ok", "digest", "Scheduled. No run has finished yet.")
+    if parse_timestamp(state.finished_at) < overdue:
+        return Check("fail", "digest", f"No run has finished since {state.finished_at}.", fix)
+    if state.problems:
+        return Check("fail", "digest", f"At {state.finished_at}: {' '.join(state.problems)}", fix)
+    return Check("ok", "digest", f"Last run at {state.finished_at}.")
