@@ -122,6 +122,8 @@ class _AuthorTracker:
         is_pending = can_wait or is_record_late(edit, self._document.finished_at)
         if self._event_history is None or self._document.destroyed:
             is_pending = edit.is_pending  # Only a lookup can show that the author is unknown.
+        if is_pending and edit.author and not edit.author.writers:
+            edit = replace(edit, was_unnamed=True)
         return replace(edit, can_wait=can_wait, is_pending=is_pending)
 
     def _create_edit(self, finding: TrackedFinding, earlier: list[Edit]) -> Edit | None:

@@ -169,6 +169,7 @@ class Edit:
         rule_roles: The roles of all `by` rules that cover the path.
         is_pending: The edit cannot be judged by its author yet, because event history is late.
         can_wait: It is pending, and the next scan is soon enough for the alert to wait.
+        was_unnamed: It had no writer at some time while it was pending.
     """
 
     revision: int
@@ -181,6 +182,7 @@ class Edit:
     rule_roles: tuple[str, ...] = ()
     is_pending: bool = False
     can_wait: bool = False
+    was_unnamed: bool = False
     key_fields: ClassVar[tuple[str, ...]] = ("revision",)
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 

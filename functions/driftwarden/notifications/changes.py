@@ -32,6 +32,7 @@ class FindingChange:
         names: The writers as messages name them.
         is_pending: Event history may still add to `identities`.
         can_wait: The next lookup comes soon enough to wait for that.
+        is_named_late: Its high or critical alert named no author, so the digest does that.
         is_hidden: A `by` rule hides the value, or it is the end of such a value.
         breaks_rule: A `by` rule covers the path, and its role is not the confirmed author.
         awaits_rule: The next scan may show that the role of a `by` rule made it.
@@ -48,6 +49,7 @@ class FindingChange:
     names: tuple[str, ...] = ()
     is_pending: bool = False
     can_wait: bool = False
+    is_named_late: bool = False
     is_hidden: bool = False
     breaks_rule: bool = False
     awaits_rule: bool = False
@@ -209,11 +211,17 @@ class ChangeReader:
             names=_list_names(edit),
             is_pending=edit.is_pending,
             can_wait=edit.can_wait and is_in_time,
+            is_named_late=self._is_named_late(edit),
             is_hidden=edit.is_trusted and not is_still_open,
             breaks_rule=edit.breaks_rule,
             awaits_rule=may_be_hidden and is_in_time,
             resets_authors=_resets_authors(edit, self._revisions.find_edit(edit.revision - 1)),
         )
+
+    def _is_named_late(self, edit: Edit) -> bool:
+        if edit.revision not in self._last_alert.pending_revisions or edit.is_pending:
+            return False
+        return edit.was_unnamed and bool(_list_names(edit)) and edit.level.is_at_least(SeverityLevel.HIGH)
 
     def _summarize(self, edit: Edit) -> str:
         """The history has the details of only the last revision."""

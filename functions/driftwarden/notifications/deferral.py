@@ -42,7 +42,8 @@ def _iter_changes(update: Update) -> Iterator[QueuedChange]:
         return
 
     for change in changes.items:
-        if not change.is_hidden:
+        is_news = update.change != "attributed" or change.is_named_late
+        if is_news and not change.is_hidden:
             yield create(
                 id=f"{update.id}-{change.revision}",
                 seen_at=change.seen_at,

@@ -61,11 +61,17 @@ class _SortedNews:
         self._timing = TimingRule(sent, situation, news)
         for update in news:
             if update.change == "attributed":
-                self.silent.append(update)
+                self._add_attributed(update)
             elif silence := self._holds.find_silence(update):
                 self.silent.append(_mark_silent(update, silence))
             else:
                 self._add_by_timing(update)
+
+    def _add_attributed(self, update: Update) -> None:
+        if update.changes and any(change.is_named_late for change in update.changes.items):
+            self.deferred.append(update)
+        else:
+            self.silent.append(update)
 
     def _add_by_timing(self, update: Update) -> None:
         timing = self._timing.find_timing(update)

@@ -272,6 +272,15 @@ def test_author_of_an_alert_that_did_not_wait_becomes_known(shop: Shop) -> None:
     assert "web:66" in shop.scan() + shop.run(50)
 
 
+@pytest.mark.parametrize("late", [0, 15])
+def test_digest_names_the_author_that_a_severe_alert_could_not(shop: Shop, late: int) -> None:
+    shop.scale(0, "Intruder", late)
+    assert ("Intruder" in shop.scan()) is not bool(late)
+    shop.scale(2, "Operator")
+    assert "[resolved]" in shop.run(50)
+    assert ("role Intruder" in shop.read_digest()) is bool(late)
+
+
 def test_late_record_of_a_new_author_alerts_although_the_value_was_queued(shop: Shop) -> None:
     shop.fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60
     shop.set_variable("2")
