@@ -41,9 +41,11 @@ class KnownAuthors:
         entries = self._scopes.get(self._get_scope(update, change.level), {})
         return any(entries.keys().isdisjoint(_list_keys(change, name)) for name in change.identities)
 
-    def has_any_author(self, update: Update, change: FindingChange) -> bool:
-        """Return whether a pending author can turn out to be known."""
+    def may_be_known(self, update: Update, change: FindingChange) -> bool:
+        """Return whether a pending author can turn out to be known. A later record can clear a bystander."""
         entries = self._scopes.get(self._get_scope(update, change.level), {})
+        if change.identities:
+            return any(entries.keys() & _list_keys(change, name) for name in change.identities)
         return any(key.startswith(_list_prefixes(change)) for key in entries)
 
     def record(self, alerted: Iterable[Update], others: Iterable[Update]) -> None:

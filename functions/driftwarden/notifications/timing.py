@@ -132,11 +132,11 @@ class TimingRule:
         self, update: Update, change: FindingChange, last_reset: FindingChange | None
     ) -> bool:
         """A pending author counts as new, unless the change can wait and may be a known author's."""
-        if self._authors.has_new_author(update, change):
-            return True
         if last_reset and not set(change.identities).issubset(last_reset.identities):
             return True
-        return change.is_pending and not (change.can_wait and self._authors.has_any_author(update, change))
+        if change.is_pending:
+            return not (change.can_wait and self._authors.may_be_known(update, change))
+        return self._authors.has_new_author(update, change)
 
 
 def mark_deferred(update: Update) -> Update:

@@ -177,6 +177,7 @@ SEQUENCES = {
     "pending first author": ([late(UNKNOWN), late(UNKNOWN)], "alert wait"),
     "pending is not unknown": ([UNKNOWN, late(UNKNOWN, can_wait=False)], "alert alert"),
     "pending known author": ([TOOL, late(TOOL)], "alert wait"),
+    "pending with a bystander": ([TOOL, late(edit("Tool", "Other"))], "alert wait"),
     "pending new author": ([TOOL, late(OTHER)], "alert alert"),
     "pending at another severity": ([TOOL, high(late(UNKNOWN))], "alert alert"),
     "pending undo": ([TOOL, undo(late(UNKNOWN))], "alert alert"),
