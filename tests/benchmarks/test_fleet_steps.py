@@ -233,7 +233,7 @@ def test_discovery_and_summary_of_a_large_fleet(
         fleet.touch_histories(24)  # An hourly run has this share of the daily scans.
         results["Summary, steady state"] = fleet.run_step("summarize", "second")
         fleet.wait(days=8)
-        results["Summary, weekly reminder"] = fleet.run_step("summarize", "third")
+        results["Summary, a week later"] = fleet.run_step("summarize", "third")
 
     benchmark.pedantic(run, rounds=1, iterations=1)
     benchmark.extra_info.update(results)
@@ -243,5 +243,5 @@ def test_discovery_and_summary_of_a_large_fleet(
     assert results["Discovery, later run"]["response"]["found"] == STACKS
     for totals in (summary["response"]["totals"] for summary in summaries):
         assert (totals["stacks"], totals["notScanned"], totals["byLevel"]["good"]) == (STACKS, 0, 0)
-    assert ["Publish" in summary["calls"] for summary in summaries] == [True, False, True]
+    assert ["Publish" in summary["calls"] for summary in summaries] == [True, False, False]
     assert max(result["megabytes"] for result in results.values()) < MAX_MEGABYTES

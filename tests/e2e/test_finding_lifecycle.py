@@ -96,7 +96,7 @@ def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
         yield scene
 
 
-def test_finding_is_alerted_once_then_reminded_then_resolved_after_a_successful_read(
+def test_finding_is_alerted_once_then_resolved_after_a_successful_read(
     scenario: Scenario,
 ) -> None:
     scenario.set_retention(30)
@@ -110,13 +110,11 @@ def test_finding_is_alerted_once_then_reminded_then_resolved_after_a_successful_
     actor = classified["status"]["who"]
     assert (actor["event"], actor["certainty"]) == ("PutRetentionPolicy", "exact")
 
-    # An unchanged finding is quiet until its reminder is due.
+    # An unchanged finding has no further alert.
     again = scenario.scan()
     assert (again["exitStatus"], again["alerted"], again["repeat"]) == (1, False, True)
     scenario.advance_time(timedelta(days=8))
-    assert scenario.scan()["alerted"]
-    reminder = scenario.receive_alert()
-    assert (reminder["change"], reminder["repeat"]) == ("persisting", True)
+    assert not scenario.scan()["alerted"]
 
     # A denied read must not resolve the finding, even though the edit was undone.
     scenario.set_retention(365)
@@ -143,7 +141,6 @@ def test_finding_is_alerted_once_then_reminded_then_resolved_after_a_successful_
     assert [event["detail-type"] for event in events] == ["Finding New", "Finding Resolved"]
     chat = [json.loads(envelope["Message"])["metadata"] for envelope in scenario.receive_messages("chat")]
     assert [item["eventType"].removeprefix("driftwarden.") for item in chat] == [
-        "drift",
         "drift",
         "incomplete",
         "resolved",

@@ -162,7 +162,8 @@ def test_edit_in_another_region_is_alerted_by_the_next_run_without_a_trail_or_an
     hub, member = gate.emulator, gate.emulator.for_account(MEMBER, OTHER_REGION)
     assert member.client("cloudtrail").describe_trails()["trailList"] == []
     hub.record_calls()
-    edit_billing(member)
+    # The fleet may know the author of the delay, but a critical change always alerts.
+    make_public(member, edit_billing(member)["queueUrl"])
 
     assert run_fleet(hub, is_scheduled=True)["status"] == "SUCCEEDED"
 

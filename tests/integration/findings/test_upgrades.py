@@ -24,6 +24,7 @@ from tests.support.memory.watched_stack import (
     WatchedStack,
     add_other_stack,
 )
+from tests.support.notifications.digests import run_digest
 from tests.support.stored_objects import (
     RELEASES,
     UNKNOWN_FIELD,
@@ -192,9 +193,10 @@ def test_upgrade_keeps_findings_their_ages_and_acceptances(
     ages = {
         (f["logicalId"], f["path"]): f["firstSeen"] for f in history["findings"] if f["state"] != "accepted"
     }
-    (reminder,) = stack.scan()
-    assert (reminder["change"], reminder["updates"], len(ages)) == ("persisting", {}, 3)
-    assert {(f["logicalId"], f["path"]): f["status"]["firstSeen"] for f in reminder["findings"]} == ages
+    assert (stack.scan(), len(ages)) == ([], 3)
+    after = FindingHistory.parse(stack.objects[stack.get_key(HISTORY)])
+    assert {(f.logical_id, f.path): f.timeline.first_seen for f in after.open_findings} == ages
+    assert not any(digest["updates"] for digest in run_digest(stack))
     findings = json.loads(stack.objects[stack.get_key(LATEST)])["findings"]
     assert [f["suppression"]["reason"] for f in findings if "suppression" in f] == ["incident 42"] * len(
         ACCEPTED

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from tests.support.memory.shops import (
+    EVERY_SCAN,
     PUBLIC,
     RULE,
     SECRET,
@@ -55,6 +56,7 @@ def test_group_has_the_values_and_the_report_of_each_finding(fleet: Shops) -> No
 def test_subject_and_commands_are_about_the_leading_finding(fleet: Shops, stacks: list[str]) -> None:
     fleet.edit(*stacks, Policy=PUBLIC)
     fleet.subscribe(*stacks)
+    fleet.account.objects["ignore.toml"] = EVERY_SCAN
     news, reminder = fleet.run() + fleet.run(25)
     for alert in (news, reminder):
         named = [finding for finding in alert["findings"] if finding["id"] in str(alert["nextSteps"])]

@@ -1,4 +1,4 @@
-"""End reasons, suppression, reminders, the ignore file and corrupt objects, through the handlers."""
+"""End reasons, suppression, repeats, the ignore file and corrupt objects, through the handlers."""
 
 from __future__ import annotations
 
@@ -22,6 +22,7 @@ from tests.support.memory.watched_stack import (
     STATE,
     WatchedStack,
 )
+from tests.support.notifications.digests import run_digest
 
 FUTURE = "9999-01-01T00:00:00Z"
 
@@ -92,6 +93,7 @@ def test_alert_says_why_a_finding_ended(
 
 
 def test_edit_that_returns_after_a_revert_alerts_again(stack: WatchedStack) -> None:
+    stack.is_scheduled = True
     edit(stack, Queue=5)
     stack.revert("Queue", 30)
     assert get_kinds(edit(stack, Queue=5)) == ["drift"]
@@ -199,36 +201,28 @@ def test_deleted_state_archives_findings_without_resolving_them(
     assert stack.security_hub_states == ["ACTIVE", "ARCHIVED", "ACTIVE"]
 
 
-def set_reminders(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, lines: str) -> None:
-    monkeypatch.setenv("CONTROL_BUCKET", "control")
-    stack.objects["ignore.toml"] = f"[reminders]\n{lines}".encode()
-
-
-class TestSwitchingWithoutAuthor:
+class TestRepeatedEditsWithoutAuthor:
     @pytest.fixture(autouse=True)
-    def _switch(self, stack: WatchedStack) -> None:
-        alerts = [alert for value in (1, 0) * 4 for alert in edit(stack, Proxy=value)]
-        assert ["keeps switching" in str(alert) for alert in alerts] == [False] * 4 + [True]
+    def _repeat(self, stack: WatchedStack) -> None:
+        stack.is_scheduled = True
+        assert [len(edit(stack, Proxy=value)) for value in (1, 0) * 2] == [1, 1, 0, 0]
 
-    def test_critical_findings_are_never_suppressed(self, stack: WatchedStack) -> None:
+    def test_critical_findings_always_alert(self, stack: WatchedStack) -> None:
         assert all(edit(stack, Ssh=value) for value in (1, 0) * 3)
 
-    def test_new_value_is_alerted(self, stack: WatchedStack) -> None:
-        assert get_kinds(edit(stack, Proxy=2)) == ["drift"]
-
-    def test_end_is_alerted_once_stable(self, stack: WatchedStack) -> None:
-        stack.wait(73)
-        assert get_kinds(stack.scan()) == ["resolved"]
-
-    def test_reminders_continue(self, stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
-        set_reminders(stack, monkeypatch, 'all = "2h"\ncritical = "1h"')
-        assert not edit(stack, Proxy=1)
-        stack.wait(2)
-        assert [alert["repeat"] for alert in stack.scan()] == [True]
+    def test_digest_has_each_value_and_end(self, stack: WatchedStack) -> None:
+        assert edit(stack, Proxy=2) == []
+        (digest,) = run_digest(stack)
+        assert digest["updates"] == {"set": 2, "undone": 1}
 
 
-def test_every_scan_that_exits_1_or_2_can_alert(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
-    set_reminders(stack, monkeypatch, 'all = "every-scan"')
+@pytest.mark.parametrize("setting", [b"[alerts]\nevery_scan = true", b'[reminders]\nall = "every-scan"'])
+def test_every_scan_that_exits_1_or_2_can_alert(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, setting: bytes
+) -> None:
+    monkeypatch.setenv("CONTROL_BUCKET", "control")
+    stack.objects["ignore.toml"] = setting
+    stack.is_scheduled = True
     assert not stack.scan()
     stack.lock()
     for fault, status in [("GetQueueAttributes", 2)] * 2 + [("", 1)] * 2:

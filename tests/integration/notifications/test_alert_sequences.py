@@ -1,4 +1,7 @@
-"""The last alert is true after any sequence of events. Set ALERT_EXAMPLES for a longer run."""
+"""After any sequence of events, the last message is true and no change is lost.
+
+Set ALERT_EXAMPLES for a longer run.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +25,8 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.history import FindingHistory
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import DIGEST_PAGES
+from tests.support.memory.change_check import ChangeCheck
 from tests.support.memory.delivery_check import INVALID_RULES, DeliveryCheck, Fault
 from tests.support.memory.memory_aws import MANAGED, RULES
 from tests.support.memory.watched_fleet import RUN_STOPS, FleetCloudFormationStack, FleetStack
@@ -51,7 +56,19 @@ NAMES = {location: name for name, location in PLACES.items()}
 NAMES |= {("Group", f"SecurityGroupIngress.tcp:{port}:***"): name for name, (port, _) in RULES.items()}
 NEIGHBOURS = (("Ssh", "Https"), ("Admin", "Audit"), ("Extra", "Own"), ("Cost", "Team"))
 HISTORY_FAULTS = ("PutObject findings/", "late PutObject findings/", "GetObject findings/")
+QUEUE_FAULT = "PutObject digest/queue/"
+DIGEST_FAULTS = (
+    "Publish",
+    "late Publish",
+    "PutObject",
+    f"PutObject {DIGEST_PAGES}",
+    "GetObject digest/",
+    "GetObject digest/queue/",
+    "ListObjectsV2",
+    "DeleteObject",
+)
 OTHER_FAULTS = (
+    QUEUE_FAULT,
     "Publish",
     "late Publish",
     "PutObject",
@@ -74,6 +91,7 @@ NEIGHBOUR_STATES = (
 )
 """The version of the policy that another stack declares, that stack's status, and the policy's."""
 names = st.sampled_from(list(LOCATIONS))
+digest_faults = st.sampled_from(DIGEST_FAULTS)
 choices = st.integers(0, 2)
 faults = st.just("") | st.sampled_from(HISTORY_FAULTS) | st.sampled_from(OTHER_FAULTS)
 single_faults = st.sampled_from(["Publish", RUN_STOPS]) | st.integers(1, 70) | faults
@@ -87,13 +105,14 @@ def get_name(logical_id: str, path: str) -> str:
 class AlertMachine(RuleBasedStateMachine):
     """Compares the published alerts with a model of each property's and list element's expected value.
 
+    A queued change counts as an alert here. `ChangeCheck` requires that a digest delivers it.
+
     Attributes:
         expected: The value at which each of them has no finding.
         reasons: The end reasons that became true since the last healthy scan.
         alerted_levels: Severities alerted since a finding was last called resolved, oldest first.
         alerted_values: The live values that were alerted, and have been drifted ever since.
         shown: Those that the last alert about them showed as drifted.
-        notes: What the last alert about a change of each added to it.
         redeployed: Those that were deployed after their acceptance. The template's value would end that.
         lost_incidents: The incidents whose record was corrupted, or that opened while all of S3 failed.
         history_is_behind: No full scan without a fault has run since one that could not use the history.
@@ -105,6 +124,8 @@ class AlertMachine(RuleBasedStateMachine):
         super().__init__()
         self.stack, self.totals = stack, totals
         self.delivery = DeliveryCheck(stack, get_name)
+        self.changes = ChangeCheck(stack, get_name)
+        stack.is_scheduled = True
         totals["steps"] -= 1  # Invariants also run before the first step.
         stack.live["Handler"] = stack.template["Handler"] = 0
         stack.function_settings["Handler"] = "index.v0"
@@ -114,7 +135,6 @@ class AlertMachine(RuleBasedStateMachine):
         self.alerted_levels: dict[str, list[str]] = defaultdict(list)
         self.shown: set[str] = set()
         self.lost_incidents: set[str] = set()
-        self.notes: dict[str, str] = defaultdict(str)
         self.redeployed: set[str] = set()
         self.accepted_resources: set[str] = set()
         self.notices: list[str] = []
@@ -171,6 +191,29 @@ class AlertMachine(RuleBasedStateMachine):
             self.edit("Proxy", choice, "")
         self.edit("Proxy", choice + 1, None)
         self.healthy_scan()
+
+    @initialize(digest_fault=digest_faults)
+    def start_with_repeated_edits(self, digest_fault: str) -> None:
+        self.repeat_edits("Cost", QUEUE_FAULT, digest_fault)
+
+    @rule(name=names, fault=st.just(QUEUE_FAULT) | single_faults, digest_fault=digest_faults)
+    def repeat_edits(self, name: str, fault: Fault, digest_fault: str) -> None:
+        """A known author's value comes and goes between two digests."""
+        self.edit(name, 0, "")
+        self.undo(name, "")
+        self.edit(name, 1, None)
+        self.scan("", fault)
+        self.undo(name, "")
+        self.fail_digest(digest_fault)
+        self.healthy_scan()
+
+    @rule(fault=digest_faults)
+    def fail_digest(self, fault: str) -> None:
+        self.changes.send_digest(fault)
+
+    @rule(is_scheduled=st.booleans())
+    def choose_who_starts_scans(self, is_scheduled: bool) -> None:
+        self.stack.is_scheduled = is_scheduled
 
     @initialize(name=st.sampled_from(["Ssh", "Admin", "Proxy"]), by_event=st.booleans(), fault=single_faults)
     def start_with_undone_edit(self, name: str, by_event: bool, fault: Fault) -> None:
@@ -380,6 +423,7 @@ class AlertMachine(RuleBasedStateMachine):
             )
             # After a failed delivery, this is a second failure.
             self.delivery.undelivered.clear()
+            self.changes.unsent.clear()
 
     @rule(old=st.sampled_from([b"{", b'"v']))
     def corrupt_snapshot_of_replaced_code(self, old: bytes) -> None:
@@ -406,10 +450,62 @@ class AlertMachine(RuleBasedStateMachine):
         for alert in alerts:
             self.totals["alerts"] += 1
             self.receive(alert, {name for name in PLACES if only in ("", PLACES[name][0])})
+        self.receive_queued()
+        self.track_changes(alerts, only, fault)
         # The alert about a new rule is the only one for the low findings that it hides.
         self.shown -= {n for n in self.shown if self.is_hidden(n) and self.alerted_levels[n][-1:] == ["low"]}
         if self.stack.get_key(LEASE) in self.stack.objects:
             self.stack.wait(0.3)
+
+    def track_changes(self, alerts: list[dict[str, Any]], only: str, fault: Fault) -> None:
+        """Tell `ChangeCheck` what the last scan saw and sent."""
+        hidden = []
+        if self.stack.objects.get(self.stack.ignore_file) == INVALID_RULES:
+            # The last valid rules may still apply.
+            hidden = [name for name, (resource, _) in PLACES.items() if resource == "Group"]
+        is_complete = False
+        for report in self.delivery.reports:
+            self.changes.record_values(report, hidden)
+            is_complete = not (report.error or report.uncompared or report.during_deployment)
+        # An end is never sent unless it is stored, so only a scan that can use the history sees one.
+        if is_complete and not self.is_history_fault(fault):
+            self.track_ends(only)
+        for alert in alerts:
+            self.changes.record_alert(alert)
+        if is_complete and not (only or fault):
+            self.changes.record_successful_delivery()
+
+    def track_ends(self, only: str) -> None:
+        for name, (resource, _) in PLACES.items():
+            if only not in ("", resource) or self.is_drifted(name):
+                continue
+            if self.record_lost:
+                self.changes.forget(name)
+            else:
+                self.changes.record_end(name)
+
+    def is_history_fault(self, fault: Fault) -> bool:
+        if isinstance(fault, int):
+            return any("findings/" in request for request in self.delivery.requests[fault - 1 : fault])
+        return fault in (*HISTORY_FAULTS, "PutObject", "late PutObject", "GetObject")
+
+    def receive_queued(self) -> None:
+        latest = {get_name(change.logical_id, change.path): change for change in self.delivery.queued}
+        for name, change in latest.items():
+            if change.action == "set":
+                self.alerted_levels[name].append(change.severity)
+                self.shown.add(name)
+                if name in self.list_reported():
+                    self.alerted_values[name] = self.stack.live[name]
+                continue
+            assert self.is_hidden(name) or not self.is_drifted(name), f"{name} is still drifted"
+            self.shown.discard(name)
+            if change.action != "ignored":
+                self.alerted_levels[name].clear()
+
+    def list_reported(self) -> list[str]:
+        reports = self.delivery.reports
+        return [get_name(f.logical_id, format_path(f.path)) for report in reports for f in report.findings]
 
     def receive_ends(self, entries: list[dict[str, Any]]) -> None:
         for entry in entries:
@@ -440,8 +536,6 @@ class AlertMachine(RuleBasedStateMachine):
                 name = get_name(entry["logicalId"], entry["path"])
                 self.alerted_levels[name].append(entry["severity"]["level"])
                 self.shown.add(name)
-                if entry.get("update") not in (None, "reminder"):
-                    self.notes[name] = " ".join(entry.get("notes", ()))
                 if "update" in entry and "live" in entry:
                     self.alerted_values[name] = self.stack.live[name]
         self.notices += [notice["kind"] for notice in alert.get("notices", ())]
@@ -475,7 +569,7 @@ class AlertMachine(RuleBasedStateMachine):
             )
             self.reasons[name].clear()
         if not self.record_lost:
-            self.check_ends(set(levels))
+            assert self.shown <= set(levels), "an end was not sent"
         if self.stack.objects.get(self.stack.ignore_file) != INVALID_RULES:
             assert self.had_rule == self.is_hidden("Ssh") or self.rules_announced
             self.had_rule, self.rules_announced = self.is_hidden("Ssh"), False
@@ -489,6 +583,7 @@ class AlertMachine(RuleBasedStateMachine):
         self.notices, self.code_is_new = [], False
         self.check_incidents({name for name, level in levels.items() if level is SeverityLevel.CRITICAL})
         self.check_delivery()
+        self.totals["changes in digests"] += self.changes.check_next_digest()
 
     def check_incidents(self, critical: set[str]) -> None:
         """Require an open incident for each critical finding, and a cause for each open incident."""
@@ -503,14 +598,6 @@ class AlertMachine(RuleBasedStateMachine):
             is_excused = has_just_paged or incident in self.lost_incidents
             assert members & critical or is_excused, f"{incident} is open without a cause"
         assert critical <= covered, "a critical finding has no open incident"
-
-    def check_ends(self, drifted: set[str]) -> None:
-        """Require an alert for every end, at the time that the finding's last alert promised."""
-        ended = self.shown - drifted
-        if ended and all("only if it lasts 3 days" in self.notes[name] for name in ended):
-            self.stack.wait(72)
-            self.scan("", "")
-        assert self.shown <= drifted, "an end was not alerted"
 
     def check_delivery(self) -> None:
         """Require each confirmed finding above low to have been delivered at no less than its severity."""
@@ -539,3 +626,15 @@ def test_last_alert_is_true_after_any_sequence(
     )
     print(dict(totals))
     assert totals["alerts"]
+    assert totals["changes in digests"]
+
+
+@pytest.mark.parametrize("create", [WatchedStack, FleetStack])
+def test_value_that_came_and_went_survives_each_failure_of_the_digest(
+    create: type[WatchedStack], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    machine = AlertMachine(create(monkeypatch), Counter())
+    for fault in DIGEST_FAULTS:
+        machine.repeat_edits("Queue", QUEUE_FAULT, fault)
+    # Only the first edit and its end have an alert.
+    assert machine.totals["changes in digests"] == 4 * len(DIGEST_FAULTS) - 2

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import json
 import re
-from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
 
-from driftwarden.core.formatting.timestamps import format_timestamp
 from tests.support.cli.printed_commands import find_command
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.memory_aws import CALLER
+from tests.support.memory.shops import EVERY_SCAN
 from tests.support.memory.watched_stack import (
     HISTORY,
     IGNORE_GROUP,
@@ -69,7 +68,9 @@ def test_added_policy_shows_what_it_allows(stack: WatchedStack) -> None:
     assert '"Effect":"Allow","Action":"*","Resource":"*"' in scan(stack)[2]
 
 
-def test_reminder_is_marked_in_all_parts(stack: WatchedStack) -> None:
+def test_reminder_is_marked_in_all_parts(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("CONTROL_BUCKET", "control")
+    stack.objects["ignore.toml"] = EVERY_SCAN
     stack.scan()
     stack.wait(24)
     alert, subject, email = scan(stack)
@@ -196,8 +197,6 @@ def test_finding_that_only_an_upgrade_rates_higher_is_not_alerted_again(
     (finding,) = history["findings"]
     (value,), (sent,) = finding["revisions"]["values"], history["sent"]["alerts"].values()
     finding["level"] = value["level"] = sent["level"] = "medium"
-    # No reminder is due yet for a medium finding, but one would be for a high one.
-    sent["at"] = value["seenAt"] = format_timestamp(datetime.now(UTC) - timedelta(days=3))
     finding["release"] = finding["release"] if release is None else release
     stack.objects[key] = json.dumps(history).encode()
     assert [alert["kind"] for alert in stack.scan(only="Queue") + stack.scan() + stack.scan()] == kinds

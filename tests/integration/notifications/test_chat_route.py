@@ -49,19 +49,23 @@ def test_edit_that_was_undone_during_an_outage_is_one_message(fleet: Shops) -> N
     assert {alert["topic"] for alert in alerts} == {"chat"}
 
 
-def test_failed_email_does_not_repeat_the_reminder_in_chat(fleet: Shops) -> None:
+def lose_watch(fleet: Shops) -> None:
+    """Cause a problem that has a daily reminder. Its page is sent by the second run."""
     fleet.connect_topics()
-    fleet.edit("Shop0", Policy=PUBLIC)
+    fleet.account.api.errors |= dict.fromkeys(("DescribeStacks", "ListStacks"), "AccessDenied")
     fleet.run()
+    fleet.run()
+
+
+def test_failed_email_does_not_repeat_the_reminder_in_chat(fleet: Shops) -> None:
+    lose_watch(fleet)
     with reject_topic(fleet, "alerts"), pytest.raises(PublishError):
         fleet.run(25)
     assert [alert["topic"] for alert in fleet.run()] == ["chat", "alerts"]
 
 
 def test_missed_reminder_is_retried_and_the_next_is_on_time(fleet: Shops) -> None:
-    fleet.connect_topics()
-    fleet.subscribe("Shop0")
-    fleet.run()
+    lose_watch(fleet)
     with reject_topic(fleet, "chat"):
         fleet.run(25)
     for hours, topics in ((3, ["chat"]), (1, []), (20, ["chat", "alerts"])):

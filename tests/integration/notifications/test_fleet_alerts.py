@@ -14,8 +14,19 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import Alert
-from tests.support.memory.shops import PUBLIC, RULE, SECRET, STACKS, Shops, fleet, new_fleet, summarize
+from tests.support.memory.shops import (
+    EVERY_SCAN,
+    PUBLIC,
+    RULE,
+    SECRET,
+    STACKS,
+    Shops,
+    fleet,
+    new_fleet,
+    summarize,
+)
 from tests.support.memory.tool_estate import ARCHIVE, build_log_group, build_queue
+from tests.support.notifications.digests import run_digest
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -178,8 +189,8 @@ class TestGrouping:
         new_fleet.subscribe(*STACKS, destination=f"{ARCHIVE}-{SECRET}")
         alerts = new_fleet.run()
         new_fleet.subscribe(*STACKS, destination=f"{STRANGER}-{SECRET}")
-        alerts += [*new_fleet.send_event("Shop0", "Logs"), *new_fleet.run(), *new_fleet.run(25)]
-        assert [alert.get("grouping") for alert in alerts] == ["inventory", None, "cause", "reminder"]
+        alerts += [*new_fleet.send_event("Shop0", "Logs"), *new_fleet.run(), *run_digest(new_fleet.account)]
+        assert [alert.get("grouping") for alert in alerts] == ["inventory", None, "cause", None]
         assert "battery" not in f"{alerts}{new_fleet.account.objects}"
 
     def test_resources_that_leave_their_stacks_with_a_live_value_keep_their_severity(
@@ -393,12 +404,12 @@ class TestInventory:
         assert new_fleet.account.response["totals"]["byLevel"]["critical"] == 3
 
     @pytest.mark.usefixtures("inventory")
-    def test_findings_are_repeated_only_weekly_until_their_value_changes(self, new_fleet: Shops) -> None:
-        assert new_fleet.count_reminders(8) == [7]
+    def test_findings_are_not_alerted_again_until_their_value_changes(self, new_fleet: Shops) -> None:
+        assert new_fleet.count_reminders(8) == []
         new_fleet.subscribe("Shop0", destination=STRANGER)
         assert summarize(new_fleet.run()) == [("drift", "critical", 1)]
-        (reminder,) = new_fleet.run(24.1)
-        assert [finding["stack"] for finding in reminder["findings"]] == ["Shop0"]
+        (digest,) = run_digest(new_fleet.account)
+        assert sorted(name for line in digest["digest"] for name in line["stacks"]) == STACKS[:3]
 
     @pytest.mark.parametrize("lost", ["findings/", "fleets/all/alerts.json", "fleets/all/inventory.json"])
     def test_lost_object_or_upgrade_starts_no_inventory(self, fleet: Shops, lost: str) -> None:
@@ -432,34 +443,16 @@ class TestInventory:
         assert [alert.get("grouping") for alert in new_fleet.run()] == [None, "inventory"]
 
 
-class TestReminders:
-    @pytest.mark.parametrize(
-        ("values", "days"), [({"Policy": PUBLIC}, [1, 2, 3]), ({"DelaySeconds": 5}, [7])]
-    )
-    def test_one_message_daily_or_weekly(self, fleet: Shops, values: dict[str, Any], days: list[int]) -> None:
-        fleet.edit("Shop0", "Shop1", **values)
-        fleet.edit("Shop2", VisibilityTimeout=5)
-        fleet.run()
-        assert fleet.count_reminders(days[-1]) == days
+def test_interval_in_the_rule_file_repeats_no_finding(fleet: Shops) -> None:
+    fleet.account.objects["ignore.toml"] = b'[reminders]\nall = "4h"\n'
+    fleet.edit("Shop0", Policy=PUBLIC, DelaySeconds=5)
+    assert summarize(fleet.run() + fleet.run(8 * 24)) == [("drift", "critical", 1)]
 
-    @pytest.mark.parametrize(
-        ("setting", "values", "hours"),
-        [
-            ('critical = "4h"', {"Policy": PUBLIC}, 4),
-            ('critical = "10d"', {"Policy": PUBLIC}, 240),
-            ('medium = "2d"', {"DelaySeconds": 5}, 48),
-            ('critical = "4h"', {"DelaySeconds": 5}, 168),
-        ],
-    )
-    def test_rule_file_sets_the_interval(
-        self, fleet: Shops, setting: str, values: dict[str, Any], hours: int
-    ) -> None:
-        fleet.account.objects["ignore.toml"] = f"[reminders]\n{setting}\n".encode()
-        fleet.edit("Shop0", "Shop1", **values)
-        fleet.run()
-        for _ in range(2):
-            assert fleet.run(hours - 1) == []
-            assert [alert["grouping"] for alert in fleet.run(1.1)] == ["reminder"]
+
+class TestEveryScan:
+    @pytest.fixture(autouse=True)
+    def _enable(self, fleet: Shops) -> None:
+        fleet.account.objects["ignore.toml"] = EVERY_SCAN
 
     def test_reminder_needs_no_scan(self, fleet: Shops) -> None:
         fleet.edit("Shop0", Policy=PUBLIC)

@@ -21,6 +21,7 @@ from tests.support.memory.shops import (
     summarize,
 )
 from tests.support.memory.tool_estate import build_queue
+from tests.support.notifications.digests import run_digest
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -210,15 +211,16 @@ class TestDeletedStacks:
         assert alert["subject"].startswith("HIGH [destroyed] all: 6 stacks were deleted: Shop0, Shop1")
         assert [name for name in STACKS if name not in alert["text"]] == []
 
-    def test_short_lived_stack_is_only_counted(self, fleet: Shops) -> None:
+    def test_short_lived_stack_is_only_in_the_digest(self, fleet: Shops) -> None:
         fleet.deploy("Preview1", "Preview2")
+        fleet.edit("Preview1", VisibilityTimeout=5)
         fleet.run()
         assert self.delete(fleet, "Preview1", "Preview2") == []
-        (reminder,) = fleet.run(7 * 24)
-        assert ("2 short-lived stacks deleted" in reminder["text"], fleet.run(8 * 24)) == (True, [])
+        (digest,) = run_digest(fleet.account)
+        assert ("2 short-lived stacks deleted" in digest["text"], fleet.run(8 * 24)) == (True, [])
 
-    @pytest.mark.parametrize(("hours", "edit"), [(7 * 24, {}), (1, {"VisibilityTimeout": 5})])
-    def test_later_stack_is_named_if_it_lived_a_week_or_had_a_finding_above_low(
+    @pytest.mark.parametrize(("hours", "edit"), [(7 * 24, {}), (1, {"Policy": PUBLIC})])
+    def test_later_stack_is_named_if_it_lived_a_week_or_had_a_severe_finding(
         self, fleet: Shops, hours: int, edit: dict[str, Any]
     ) -> None:
         fleet.deploy("Preview")
@@ -239,28 +241,23 @@ class TestDeletedStacks:
 class TestTags:
     def tag(self, fleet: Shops, *stacks: str, value: str = "41", key: str = "Cost") -> list[Alert]:
         fleet.edit(*stacks, tags={key: value} if value else {})
-        return fleet.run()
+        fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60  # A daily run skips no stack.
+        return fleet.run(is_scheduled=True)
 
-    def test_spread_and_partial_end_wait_for_the_weekly_reminder(self, fleet: Shops) -> None:
+    def test_spread_and_its_end_wait_for_the_digest(self, fleet: Shops) -> None:
         assert summarize(self.tag(fleet, "Shop0")) == [("drift", "low", 1)]
-        assert self.tag(fleet, "Shop1", "Shop2") + self.tag(fleet, "Shop0", value="") == []
-        (reminder,) = fleet.run(7 * 24)
-        assert (reminder["stackCount"], "1 metadata finding ended" in reminder["text"]) == (2, True)
+        assert self.tag(fleet, "Shop1", "Shop2") + self.tag(fleet, "Shop1", value="") == []
+        (digest,) = run_digest(fleet.account)
+        assert (digest["stackCount"], digest["updates"]) == (2, {"set": 2, "undone": 1})
 
-    def test_other_tag_and_other_value_alert(self, fleet: Shops) -> None:
+    def test_other_tag_alerts(self, fleet: Shops) -> None:
         self.tag(fleet, "Shop0")
-        assert [len(self.tag(fleet, "Shop1", key="Team")), len(self.tag(fleet, "Shop0", value="42"))] == [
-            1,
-            1,
-        ]
+        assert len(self.tag(fleet, "Shop1", key="Team")) == 1
 
-    def test_each_new_value_without_a_known_author_alerts(self, fleet: Shops) -> None:
-        kinds = []
-        for day in range(12):
-            fleet.wait(23)
-            alerts = self.tag(fleet, "Shop0", value=f"day {day}", key="LastBackup")
-            kinds += ["reminder" if alert["repeat"] else "news" for alert in alerts]
-        assert kinds == ["news"] * 12
+    def test_each_later_value_of_an_unknown_author_is_in_the_digest(self, fleet: Shops) -> None:
+        counts = [len(self.tag(fleet, "Shop0", value=f"hour {hour}", key="LastBackup")) for hour in range(12)]
+        (digest,) = run_digest(fleet.account)
+        assert (counts, digest["updates"]) == ([1] + [0] * 11, {"set": 11})
 
     def test_subject_counts_an_open_finding_that_is_more_severe(self, fleet: Shops) -> None:
         fleet.edit("Shop0", Policy=PUBLIC)
@@ -268,12 +265,13 @@ class TestTags:
         (alert,) = self.tag(fleet, "Shop0")
         assert alert["subject"] == "LOW [drift] Shop0 us-east-1: tag Cost was added (Queue); 1 critical open"
 
-    def test_end_in_all_stacks_is_sent_and_a_return_alerts_again(self, fleet: Shops) -> None:
+    def test_end_in_all_stacks_is_sent_and_a_return_is_in_the_digest(self, fleet: Shops) -> None:
         self.tag(fleet, "Shop0", "Shop1")
         alerts = self.tag(fleet, "Shop0", "Shop1", value="") + self.tag(fleet, "Shop2")
-        assert [alert["kind"] for alert in alerts] == ["resolved", "drift"]
+        assert [alert["kind"] for alert in alerts] == ["resolved"]
+        assert [digest["updates"] for digest in run_digest(fleet.account)] == [{"set": 1}]
 
-    def test_cause_stays_known_when_its_only_stack_is_deleted(self, fleet: Shops) -> None:
+    def test_author_stays_known_when_its_only_stack_is_deleted(self, fleet: Shops) -> None:
         counts = []
         for name in ("Preview1", "Preview2"):
             fleet.account.deploy(name, Queue=build_queue(name))

@@ -10,8 +10,9 @@ import pytest
 from tests.support.memory import team_account as team
 from tests.support.memory.memory_fleet import Alert, MemoryFleet
 from tests.support.memory.tool_estate import ToolEstate, build_policy, build_task_definition, get_service_arn
+from tests.support.notifications.digests import run_digest
 
-MAX_MESSAGES, MAX_LINES = 10, 25
+MAX_LINES = 25
 MAX_TEAM_MESSAGES = 20
 
 
@@ -24,8 +25,8 @@ def test_month_without_drift_is_quiet_and_harmful_edits_still_alert(monkeypatch:
     for day in range(30):
         estate.run_routine_operations(day)
         messages += [*fleet.run(12, is_scheduled=True), *fleet.run(12, is_scheduled=True)]
-    assert len(messages) <= MAX_MESSAGES
-    assert [message["grouping"] for message in messages] == ["inventory", *["reminder"] * 4]
+    assert [message["grouping"] for message in messages] == ["inventory"]
+    assert not any(digest["updates"] for digest in run_digest(estate))
 
     ssh = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
     estate.get("Network", "Group")["SecurityGroupIngress"].append(ssh)
@@ -54,7 +55,7 @@ def test_month_without_drift_is_quiet_and_harmful_edits_still_alert(monkeypatch:
         estate.get(stack, "Queue")["VisibilityTimeout"] = len(stack)
     fleet.record_writes(sqs="SetQueueAttributes")
     messages += [*fleet.run(is_scheduled=True), *fleet.run(24, is_scheduled=True)]
-    assert [message["grouping"] for message in messages[5:]] == ["cause", "reminder"]
+    assert [message["grouping"] for message in messages[1:]] == ["cause"]
     for message in messages:
         assert len(message["text"].splitlines()) <= MAX_LINES
 

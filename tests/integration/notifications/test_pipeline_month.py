@@ -21,7 +21,7 @@ from tests.support.memory.memory_fleet import Alert
 
 pytestmark = pytest.mark.parametrize("has_events", [False, True], ids=["hourly runs", "change events"])
 
-MAX_UNANSWERED_MESSAGES = 60
+MAX_UNANSWERED_MESSAGES = 35
 MAX_ANSWERED_MESSAGES = 40
 MAX_COMMANDS = 10
 MAX_DELAY = timedelta(hours=2)

@@ -11,7 +11,9 @@ from botocore.exceptions import ClientError
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model import OPEN_STATES
+from driftwarden.notifications.digest.queue import ChangeBatch, QueuedChange
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import DIGEST_QUEUE
 from tests.support.memory.watched_stack import WatchedStack
 
 Fault = str | int
@@ -26,6 +28,9 @@ class DeliveryCheck:
 
     Attributes:
         undelivered: The highest level of each finding that a scan confirmed, but no alert has had since.
+            Below critical, the queue for the digest counts too.
+        reports: Those of the last scan.
+        queued: What the last scan queued for the digest.
         requests: The S3, SNS and SQS requests of the last scan, including those of its run or queued calls.
     """
 
@@ -33,6 +38,8 @@ class DeliveryCheck:
         """`get_name` takes a logical id and a path, and returns the name that identifies their finding."""
         self.undelivered: dict[str, SeverityLevel] = {}
         self.requests: list[str] = []
+        self.reports: list[ScanReport] = []
+        self.queued: list[QueuedChange] = []
         self._stack, self._get_name = stack, get_name
         self._known: dict[str, SeverityLevel] = {}
         self._ignored: dict[str, SeverityLevel] = {}
@@ -43,10 +50,13 @@ class DeliveryCheck:
     def scan(self, only: str = "", fault: Fault = "") -> list[dict[str, Any]]:
         """Return the alerts of `WatchedStack.scan`."""
         self.requests, self._failing_request = [], fault if isinstance(fault, int) else 0
+        self.reports, self.queued = [], []
         alerts = self._stack.scan(only=only, fault=fault if isinstance(fault, str) else "")
         self._failing_request = 0
         for alert in alerts:
             self._record_alert(alert)
+        for change in self.queued:
+            self._record_queued(change)
         return alerts
 
     def _intercept(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
@@ -58,9 +68,23 @@ class DeliveryCheck:
                 self.requests.append(f"{operation} {key}".strip())
                 if len(self.requests) == self._failing_request:
                     raise ClientError({"Error": {"Code": "InternalError", "Message": "injected"}}, operation)
-        return self._call(operation, request)
+        response = self._call(operation, request)
+        if operation == "PutObject" and key.startswith(DIGEST_QUEUE):
+            self.queued += ChangeBatch.parse(request["Body"]).changes
+        return response
+
+    def _record_queued(self, change: QueuedChange) -> None:
+        assert change.severity is not SeverityLevel.CRITICAL, "a critical change had no alert"
+        name = self._get_name(change.logical_id, change.path)
+        if change.action != "set":
+            self._known.pop(name, None)
+            return
+        self._known[name] = change.severity
+        if change.severity.is_at_least(self.undelivered.get(name, change.severity)):
+            self.undelivered.pop(name, None)
 
     def _record_report(self, report: ScanReport) -> None:
+        self.reports.append(report)
         for finding in () if report.during_deployment else report.findings:
             name, level = (
                 self._get_name(finding.logical_id, format_path(finding.path)),

@@ -18,6 +18,7 @@ PUBLIC = json.dumps(
     {"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:*", "Resource": "*"}]}
 )
 RULE = b'[[ignore]]\ntype = "AWS::Logs::LogGroup"\npath = "SubscriptionFilters"\nreason = "archive"\n'
+EVERY_SCAN = b"[alerts]\nevery_scan = true\n"
 SECRET = "correct-horse/battery+staple"
 
 

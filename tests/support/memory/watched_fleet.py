@@ -60,6 +60,8 @@ class FleetStack(WatchedStack):
         """
         settings = SETTINGS | {"securityHub": "SECURITY_HUB" in os.environ} | settings
         settings.setdefault("urgentTopicArn", os.environ.get("URGENT_TOPIC_ARN"))
+        if self.is_scheduled:
+            settings.setdefault("scanIntervalMinutes", 24 * 60)  # A daily run skips no stack.
         self._monkeypatch.setenv("SCANNER_SETTINGS", json.dumps({FLEET: settings}))
         self.messages, self.fault, self.response = [], fault, {}
         if only:
@@ -96,6 +98,8 @@ class FleetStack(WatchedStack):
             "fleet": table | {"include": ["Shop"], "state_bucket": "state"},
             "watchedAccounts": [ACCOUNT],
         }
+        if self.is_scheduled:
+            event["executionInput"] = {"scheduledTime": event["started"]}
         if not (discovery := self._invoke(coordinate, event | {"step": "discover"})):
             return
         for group in self.objects[discovery["regions"]].splitlines():

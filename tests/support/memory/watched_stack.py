@@ -100,9 +100,11 @@ class WatchedStack(MemoryAws):
         template: The declared form of `live`.
         logical_ids: The present logical id of each resource in `TYPES`.
         overrides: Other declared properties, by resource. `HIDDEN` in them is a NoEcho parameter.
+        is_scheduled: Whether a schedule starts the full scans. Otherwise they send every change at once.
     """
 
     id = STACK
+    is_scheduled = False
     ignore_file = IGNORE_FILE
     options: tuple[str, ...] = ()
 
@@ -227,6 +229,8 @@ class WatchedStack(MemoryAws):
             if only
             else []
         )
+        if self.is_scheduled and not only:
+            event.setdefault("scheduledTime", datetime.now(UTC).isoformat())
         with suppress(DriftwardenError):
             self.response = self.handlers.scan(
                 {

@@ -31,6 +31,7 @@ from tests.support.memory.commands import list_rows
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.shops import PUBLIC, RULE, STACKS, Shops, fleet, get_body, new_fleet
 from tests.support.memory.watched_stack import HISTORY, WatchedStack
+from tests.support.notifications.digests import run_digest
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -211,7 +212,7 @@ class TestFleetStack:
         shops.run()
         text = explain("Shop1")
         assert all(
-            part in text for part in ("watched by fleet all", "Next run: by", "Alerted at", "daily reminder")
+            part in text for part in ("watched by fleet all", "Next run: by", "Alerted at", "lists it daily")
         )
         del shops.account.get("Shop1", "Queue")["Policy"]
         shops.run()
@@ -285,13 +286,13 @@ class TestListedStack:
         assert stack
         deploy(monkeypatch, LISTED)
 
-    def test_reminder_is_sent_as_often_as_is_shown(self, stack: WatchedStack) -> None:
+    def test_finding_is_listed_as_often_as_is_shown(self, stack: WatchedStack) -> None:
         stack.live["Ssh"] = 1
         stack.scan()
-        assert "It is in the daily reminder." in explain("Shop")
+        assert "The digest lists it daily." in explain("Shop")
         stack.wait(24.01)
         assert "Next scan: overdue" in explain("Shop")
-        assert stack.scan()
+        assert [digest["severity"] for digest in run_digest(stack)] == ["critical"]
 
     def test_deployment_holds_the_alert(self, stack: WatchedStack) -> None:
         stack.live["Queue"] = 90

@@ -1,4 +1,4 @@
-"""The rule file at run time: exclusions, reminders, an invalid file, and the commands that edit it."""
+"""The rule file at run time: exclusions, alert settings, an invalid file, and the commands that edit it."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.shops import (
+    EVERY_SCAN,
     PUBLIC,
     RULE,
     STACKS,
@@ -33,6 +34,7 @@ from tests.support.memory.watched_stack import (
     WatchedCloudFormationStack,
     WatchedStack,
 )
+from tests.support.notifications.digests import run_digest
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -80,7 +82,7 @@ class TestExclusions:
         fleet.table["name"] = "second"
         assert (fleet.run(), fleet.account.response["totals"]["stacks"]) == ([], len(STACKS) - 1)
 
-    def test_stops_scans_and_reminders_and_keeps_ages(self, fleet: Shops) -> None:
+    def test_stops_scans_and_digests_and_keeps_ages(self, fleet: Shops) -> None:
         fleet.edit("Shop0", Policy=PUBLIC)
         fleet.run()
         before = list_findings()["Shop0"]
@@ -88,7 +90,7 @@ class TestExclusions:
         fleet.run()
         members = json.loads(fleet.account.objects["fleets/all/inventory.json"])["members"]
         assert [member["stack"] for member in members] == STACKS[1:], "only these get event scans"
-        assert fleet.run(25, is_scheduled=True) == []
+        assert fleet.run(25, is_scheduled=True) + run_digest(fleet.account) == []
         status = load_status()
         assert (status["exclusions"], status["unwatched"]) == (
             [{"stack": "Shop0", "reason": "being migrated"}],
@@ -97,7 +99,7 @@ class TestExclusions:
         assert "Excluded: Shop0 (being migrated)" in run("status").out
         assert b"being migrated" in fleet.account.objects["fleets/all/latest.html"]
         del fleet.account.objects[FILE]
-        assert [alert.get("grouping") or alert["severity"] for alert in fleet.run()] == ["low", "reminder"]
+        assert [alert["severity"] for alert in fleet.run() + run_digest(fleet.account)] == ["low", "critical"]
         assert list_findings()["Shop0"]["firstSeen"] == before["firstSeen"]
 
     def test_status_shows_the_open_findings_as_unchecked(self, fleet: Shops) -> None:
@@ -265,17 +267,21 @@ class TestInvalidFile:
         assert result.status == 1 and "reverts are refused" in result.err
 
 
-def test_only_longer_reminder_intervals_are_announced(
+def test_alert_settings_are_announced_by_what_they_make_quieter(
     stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CONTROL_BUCKET", "control")
-    stack.live["Ssh"] = 1
-    stack.objects[FILE] = b'[reminders]\nhigh = "1h"\n'
-    assert [alert["kind"] for alert in stack.scan()] == ["drift"]
-    stack.objects[FILE] = b'[reminders]\nhigh = "1h"\ncritical = "2d"\n'
-    stack.wait(5)
-    (alert,) = stack.scan() + stack.scan()
-    assert alert["severity"] == "high" and list_messages([alert])[0].endswith("from 24 to 48 hours")
+    stack.objects[FILE] = EVERY_SCAN
+    assert stack.scan() == []
+    for body, level, text in [
+        (b"", "high", "no longer alert on every scan"),
+        (b'[alerts]\ndigest_below = "high"', "medium", "from low to high"),
+        (b"", "low", "from high to low"),
+    ]:
+        stack.objects[FILE] = body
+        (alert,) = stack.scan() + stack.scan()
+        assert alert["severity"] == level
+        assert text in list_messages([alert])[0]
 
 
 class TestRulesCommands:
@@ -346,6 +352,7 @@ class TestRulesCommands:
             (b'[[exclude]]\nstack = "Shop"\n', ":5: exclude.0.reason"),
             (exclude("Shop", expires="soon"), ":7: exclude.0.expires"),
             (b'[reminders]\n\nlow = "soon"\n', ":7: reminders.low"),
+            (b'[alerts]\n\ndigest_below = "soon"\n', ":7: alerts.digest_below"),
             (b"[[exclude", "line 5"),
             (b"\n# \xe9\n", ":6: not UTF-8"),
         ],
