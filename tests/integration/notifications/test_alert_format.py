@@ -21,6 +21,7 @@ from tests.support.memory.shops import (
     new_fleet,
 )
 from tests.support.notifications.alerts import PlantedError, check_alert, format_email
+from tests.support.notifications.digests import run_digest
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -29,7 +30,7 @@ def test_findings_of_two_scans_have_the_same_alert_as_those_of_one(fleet: Shops)
     fleet.subscribe("Shop0")
     fleet.edit("Shop0", VisibilityTimeout=5)
     (together,) = fleet.run()
-    fleet.wait(1)
+    fleet.wait(31 * 24)  # The author is new again.
 
     fleet.subscribe("Shop1")
     fleet.edit("Shop1", VisibilityTimeout=5)
@@ -82,7 +83,7 @@ def test_every_email_can_be_rendered_from_its_json(new_fleet: Shops) -> None:
     alerts = new_fleet.run()
     new_fleet.edit("Shop0", Policy=PUBLIC)
     new_fleet.account.objects["ignore.toml"] = RULE
-    alerts += new_fleet.run() + new_fleet.run(25)
+    alerts += new_fleet.run() + run_digest(new_fleet.account)
     assert len(alerts) == 4
     for alert in alerts:
         assert format_email(get_body(alert)) == alert["text"]

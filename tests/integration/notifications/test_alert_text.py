@@ -90,12 +90,8 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
     stack.scan()
     medium = "MEDIUM [drift] Shop us-east-1: "
     for edit, event, subject in (
-        ({"Queue": 5}, {}, f"{medium}VisibilityTimeout changed from 30 to 5 (Queue)"),
-        (
-            {"Queue": 6},
-            {"only": "Queue"},
-            f"{medium}changed again: VisibilityTimeout changed from 30...",
-        ),
+        ({"Queue": 5}, {"only": "Queue"}, f"{medium}VisibilityTimeout changed from 30 to 5 (Queue)"),
+        ({"Queue": 6}, {}, f"{medium}changed again: VisibilityTimeout changed from 30..."),
         ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: Queue resolved"),
         ({}, {"fault": "GetQueueAttributes"}, "HIGH [incomplete] Shop us-east-1: Queue not compared"),
         ({}, {}, "INFO [ended] Shop us-east-1: no gap needs action"),
