@@ -11,6 +11,7 @@ from typing import Any, Final, Protocol
 
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.findings.author_wait import can_wait_for_author, is_record_late
 from driftwarden.findings.digests import identify_value
@@ -64,6 +65,7 @@ class _AuthorTracker:
         self._before = before
         self._evidence = evidence
         self._known_revisions = {(f.revisions.id, f.revisions.number) for f in before.findings}
+        self._summaries = {(f.revisions.id, f.digest): f.value.summary for f in before.open_findings}
         self._reported = {self._document.get_key(finding): finding for finding in self._document.findings}
 
     def update_author_and_edits(self, finding: TrackedFinding) -> TrackedFinding:
@@ -71,6 +73,7 @@ class _AuthorTracker:
         if finding.is_open:
             finding = self.update_author(finding)
         edits = [self._refresh_edit(finding, edit) for edit in finding.revisions.edits]
+        edits = [replace(edit, summary=self._find_past_summary(finding, edit)) for edit in edits]
         is_recorded = finding.revisions.find_edit(finding.revisions.number) is not None
         if not is_recorded:
             created = self._create_edit(finding, edits)
@@ -114,6 +117,25 @@ class _AuthorTracker:
             return True
         is_critical = reported.severity.highest_level is SeverityLevel.CRITICAL
         return finding.is_open and (is_critical or not self._document.during_deployment)
+
+    def _find_past_summary(self, finding: TrackedFinding, edit: Edit) -> str:
+        """Return what the digest says about a value that came and went while it waited, or ""."""
+        sent = self._before.sent.alerts.get(finding.revisions.id)
+        is_sent = sent is not None and edit.revision <= sent.revision
+        is_live = finding.is_open and edit.digest == finding.digest
+        summary = edit.summary or self._summaries.get((finding.revisions.id, edit.digest), "")
+        if not summary or is_sent or is_live or self._may_have_become_secret(finding, edit):
+            return ""
+        return self._evidence.inputs.redactor.sanitize_text(summary)
+
+    def _may_have_become_secret(self, finding: TrackedFinding, edit: Edit) -> bool:
+        """Return whether a deploy may have followed an edit, because that can make its values secrets."""
+        if not finding.is_open and finding.state is not FindingState.RESOLVED:
+            return True
+        state = self._document.state
+        if state is None or not state.last_modified or self._document.during_deployment:
+            return True
+        return parse_timestamp(state.last_modified) >= parse_timestamp(edit.seen_at)
 
     def _update_wait(self, finding: TrackedFinding, edit: Edit) -> Edit:
         """Set `is_pending` and `can_wait`. A deletion or a critical edit does not wait."""

@@ -164,6 +164,7 @@ class Edit:
         digest: See `TrackedFinding`. Empty for an end.
         end: The `FindingState` of an end other than an undo, such as `overwritten`. It has no author.
         level: The finding's severity. An override cannot lower it here.
+        summary: The redacted sentence about a value that is gone, until that is sent or queued.
         author: None if it was not looked up.
         trusted_roles: The roles for which an ignore rule would hide the value.
         rule_roles: The roles of all `by` rules that cover the path.
@@ -177,6 +178,7 @@ class Edit:
     end: str = ""
     level: SeverityLevel
     seen_at: Timestamp
+    summary: str = ""
     author: Annotated[Author, Record()] | None = None
     trusted_roles: tuple[str, ...] = ()
     rule_roles: tuple[str, ...] = ()

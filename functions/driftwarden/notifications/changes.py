@@ -29,6 +29,7 @@ class FindingChange:
 
     Attributes:
         identities: The `Writer.key` of each writer, and `UNKNOWN_AUTHOR` if one cannot be named.
+        overwritten: Those of `identities` whose value another writer replaced before the scan.
         names: The writers as messages name them.
         is_pending: Event history may still add to `identities`.
         can_wait: The next lookup comes soon enough to wait for that.
@@ -46,6 +47,7 @@ class FindingChange:
     seen_at: str
     summary: str = ""
     identities: tuple[str, ...] = ()
+    overwritten: tuple[str, ...] = ()
     names: tuple[str, ...] = ()
     is_pending: bool = False
     can_wait: bool = False
@@ -59,6 +61,13 @@ class FindingChange:
     @property
     def is_end(self) -> bool:
         return self.action != "set"
+
+    @property
+    def remembered_identities(self) -> tuple[str, ...]:
+        """The writers that may be known afterwards. A reset also forgets those whose value it replaced."""
+        if not self.resets_authors:
+            return self.identities
+        return tuple(identity for identity in self.identities if identity not in self.overwritten)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -208,6 +217,7 @@ class ChangeReader:
             seen_at=edit.seen_at,
             summary=self._summarize(edit),
             identities=_list_identities(edit),
+            overwritten=_list_overwritten(edit),
             names=_list_names(edit),
             is_pending=edit.is_pending,
             can_wait=edit.can_wait and is_in_time,
@@ -224,7 +234,8 @@ class ChangeReader:
         return edit.was_unnamed and bool(_list_names(edit)) and edit.level.is_at_least(SeverityLevel.HIGH)
 
     def _summarize(self, edit: Edit) -> str:
-        """The history has the details of only the last revision."""
+        if edit.summary:
+            return edit.summary
         finding = self._finding
         if edit.digest == finding.digest:
             return finding.description
@@ -263,6 +274,12 @@ def _list_identities(edit: Edit) -> tuple[str, ...]:
     return tuple(sorted(keys))
 
 
+def _list_overwritten(edit: Edit) -> tuple[str, ...]:
+    if edit.author is None:
+        return ()
+    return tuple(sorted(writer.key for writer in edit.author.identities if writer.is_earlier))
+
+
 def _may_be_by_rule_role(edit: Edit) -> bool:
     """Return whether a later lookup can confirm a rule's role. A write by anyone else rules that out."""
     if not (edit.can_wait and edit.author and edit.rule_roles):
@@ -279,4 +296,5 @@ def _resets_authors(edit: Edit, previous: Edit | None) -> bool:
     is_high = any(item.level.is_at_least(SeverityLevel.HIGH) for item in (edit, previous))
     before = _list_identities(previous)
     after = _list_identities(edit)
-    return (edit.is_undo or is_high) and bool(before and after) and before != after
+    has_other_author = before != after or _list_overwritten(previous) != _list_overwritten(edit)
+    return (edit.is_undo or is_high) and bool(before and after) and has_other_author

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
-from driftwarden.findings.sent import SentAlert
+from driftwarden.findings.sent import IN_DIGEST, SentAlert
 from driftwarden.notifications.causes import (
     DAILY,
     WEEKLY,
@@ -127,7 +127,7 @@ class FindingComparison:
         # findings that shared an alert would repeat the alert about the rule all day.
         needs_no_message = False
         if self._last_alert and was_value_sent and finding.state is FindingState.IGNORED:
-            needs_no_message = bool(self._last_alert.grouping)
+            needs_no_message = self._last_alert.grouping not in ("", IN_DIGEST)
 
         alert_record = self._builder.build_end_record(finding)
         return self._builder.describe(

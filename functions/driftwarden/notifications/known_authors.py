@@ -77,7 +77,7 @@ class KnownAuthors:
 
     def _remember(self, update: Update, change: FindingChange, *, was_alerted: bool) -> None:
         entries = self._scopes.setdefault(self._get_scope(update, change.level), {})
-        identities = change.identities
+        identities = change.remembered_identities
         if change.is_pending and not identities:
             identities = (_PENDING_AUTHOR,)
         for identity in identities:
@@ -89,7 +89,7 @@ class KnownAuthors:
 
     def _forget_others(self, update: Update, change: FindingChange) -> None:
         """Forget all other authors at each severity, unless they have edited since the change."""
-        own = tuple(map(compute_id, change.identities))
+        own = tuple(map(compute_id, change.remembered_identities))
         for scope in {self._get_scope(update, level) for level in SeverityLevel}:
             entries = self._scopes.get(scope, {})
             self._scopes[scope] = {

@@ -132,7 +132,7 @@ class TimingRule:
         self, update: Update, change: FindingChange, last_reset: FindingChange | None
     ) -> bool:
         """A pending author counts as new, unless the change can wait and may be a known author's."""
-        if last_reset and not set(change.identities).issubset(last_reset.identities):
+        if last_reset and not set(change.identities).issubset(last_reset.remembered_identities):
             return True
         if change.is_pending:
             return not (change.can_wait and self._authors.may_be_known(update, change))

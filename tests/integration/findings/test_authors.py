@@ -301,6 +301,53 @@ def test_digest_below_is_announced_and_delays_only_less_severe_changes(shop: Sho
     assert shop.run().startswith("HIGH [drift]")
 
 
+@pytest.mark.parametrize("revision", [1, 2], ids=["undo", "overwrite"])
+def test_author_is_forgotten_although_it_wrote_again_before_the_repair(shop: Shop, revision: int) -> None:
+    shop.release(66, "Intruder")
+    assert shop.run().startswith("HIGH")
+    shop.release(67, "Intruder")
+    shop.fleet.wait(1 / 60)
+    shop.release(revision, "Operator")
+    shop.run()
+    shop.release(68, "Intruder")
+    assert "web:68" in shop.run()
+
+
+def test_hiding_a_high_finding_alerts_although_its_last_change_was_queued(shop: Shop) -> None:
+    for revision in (66, 67):
+        shop.release(revision, "Intruder")
+        shop.run()
+    shop.account.objects["ignore.toml"] = RULE.replace(b'by = "Release"', b'stack = "Web"')
+    assert "HIGH [accepted]" in shop.scan()
+
+
+class TestValueThatWentDuringTheWait:
+    @pytest.fixture(autouse=True)
+    def _hold_value(self, shop: Shop) -> None:
+        shop.set_variable("1")
+        shop.run()
+        shop.set_variable("Harbor", late=15)
+        assert shop.scan() == ""
+
+    @pytest.mark.parametrize("value", ["0", "2"], ids=["undone", "replaced"])
+    def test_digest_shows_it(self, shop: Shop, value: str) -> None:
+        shop.set_variable("0")
+        shop.scan(30)
+        shop.set_variable("Lantern", late=15)
+        assert shop.scan() == ""
+        shop.set_variable(value)
+        assert shop.scan(30) + shop.scan(30) == ""
+        assert "Lantern" in shop.read_digest()
+
+    def test_deploy_removes_it_because_it_may_now_be_a_secret(self, shop: Shop) -> None:
+        properties = {"Environment": {"Variables": {"GIT_SHA": "9"}}}
+        shop.account.deploy("Api", Function=("AWS::Lambda::Function", "api", properties))
+        shop.set_variable("2")
+        text = shop.scan(30)
+        histories = [body for key, body in shop.account.objects.items() if key.startswith("findings/")]
+        assert "Harbor" not in str([text, histories, shop.read_digest()])
+
+
 class TestWithRule:
     @pytest.fixture(autouse=True)
     def _hide_release(self, shop: Shop) -> None:
