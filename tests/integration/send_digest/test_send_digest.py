@@ -272,3 +272,16 @@ def test_corrupt_state_is_named_and_replaced(shop: WatchedStack) -> None:
 def test_invalid_event_says_what_to_send(shop: WatchedStack) -> None:
     with pytest.raises(ConfigurationError, match=r"scheduledTime.*Send \{\}"):
         run_digest(shop, event={"scheduledTime": "today"})
+
+
+def test_later_edits_of_a_scheduled_scan_reach_the_digest(shop: WatchedStack) -> None:
+    shop.scan()
+    alerts = []
+    for timeout in (60, 90, 120):
+        shop.live["Queue"] = timeout
+        alerts += shop.scan(scheduledTime=datetime.now(UTC).isoformat())
+
+    (digest,) = run_digest(shop)
+
+    assert len(alerts) == 1
+    assert "Queue VisibilityTimeout in Shop: set 2 times by an unknown author" in digest["text"]
