@@ -215,9 +215,9 @@ class TestDeletedStacks:
         fleet.deploy("Preview1", "Preview2")
         fleet.edit("Preview1", VisibilityTimeout=5)
         fleet.run()
-        assert self.delete(fleet, "Preview1", "Preview2") == []
+        assert self.delete(fleet, "Preview1", "Preview2") + fleet.run(8 * 24) == []
         (digest,) = run_digest(fleet.account)
-        assert ("2 short-lived stacks deleted" in digest["text"], fleet.run(8 * 24)) == (True, [])
+        assert "2 short-lived stacks deleted" in digest["text"]
 
     @pytest.mark.parametrize(("hours", "edit"), [(7 * 24, {}), (1, {"Policy": PUBLIC})])
     def test_later_stack_is_named_if_it_lived_a_week_or_had_a_severe_finding(
