@@ -18,6 +18,7 @@ from coordinate_fleet.rule_file import record_rule_file
 from coordinate_fleet.scan_events import write_scan_events
 from coordinate_fleet.schedule import group_scans, plan_scans
 from coordinate_fleet.sender import FleetSender
+from coordinate_fleet.unmanaged import PlaceholderPlanner
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
@@ -58,7 +59,18 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     rules = record_rule_file(event, environment)
     changes = _compare_with_previous(event, listed, previous, precedence, _choose_settings(rules, previous))
 
-    due, next_inventory = plan_scans(event, bucket, changes, rules)
+    planner = PlaceholderPlanner(event, bucket, listed.stacks, previous, changes.inventory)
+    due, next_inventory = plan_scans(event, bucket, changes, rules, planner.collect)
+    placeholders = planner.plan()
+    placeholder_scans, unmanaged = plan_scans(event, bucket, placeholders, rules)
+    due += placeholder_scans
+    next_inventory = _add_placeholders(next_inventory, unmanaged)
+    changes = replace(
+        changes,
+        unselected=(*changes.unselected, *placeholders.unselected),
+        notices=planner.list_notices(unmanaged.creation_searches),
+    )
+
     account_count = len({member.account for member in changes.discovered})
     groups = group_scans(event, due, account_count)
     group_list_key = write_scan_events(bucket, event, groups)
@@ -68,6 +80,11 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     bucket.put(build_fleet_key(event.name, "inventory.json"), next_inventory.to_json_bytes())
     logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
     return {"found": sum(map(len, groups)), "bucket": bucket.name, "regions": group_list_key}
+
+
+def _add_placeholders(stacks: StackInventory, unmanaged: StackInventory) -> StackInventory:
+    members = [*stacks.members, *unmanaged.members]
+    return stacks.model_copy(update={"members": members, "creation_searches": unmanaged.creation_searches})
 
 
 def _choose_settings(rules: RuleRecord | None, previous: StackInventory) -> _RuleSettings:
@@ -122,6 +139,8 @@ def _divide_known_stacks(
     watched = []
     excluded = []
     for member in (*previous.members, *previous.excluded):
+        if member.ref.is_placeholder:
+            continue  # No listing has it.
         if precedence.skips(member.stack_id, member.state_bucket, member.state_prefix):
             continue
         if find_exclusion(exclusions, member.stack_id):

@@ -37,7 +37,7 @@ def track_discovery(
     found = [_describe_gap(gap, advice, run, now) for gap in gaps if not gap.denied_region]
     if denied := [gap for gap in gaps if gap.denied_region]:
         found.append(_describe_denied_regions(denied, run, now))
-    notices = [*_describe_unselected(changes.unselected)]
+    notices = [*_describe_unselected(changes.unselected), *changes.notices]
     if corruption:
         notices.append(Notice(kind="corruptObject", message=corruption))
     # Discovery checks all problems of the fleet but these two, so any other that it did not find has ended.

@@ -67,7 +67,7 @@ def send_run_alerts(
         sender.situation,
         run_started=inventory.listed_at,
         initial_stacks=parse_stack_paths(state.record.initial_stacks) & owners.keys(),
-        watched_stacks=owners.keys() - destroyed,
+        watched_stacks={stack for stack in owners.keys() - destroyed if not stack.ref.is_placeholder},
         short_lived=_find_short_lived(inventory, destroyed, now),
     )
     if is_manual:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -59,12 +59,19 @@ class _StackPlan:
 
 
 def plan_scans(
-    event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges, rules: RuleRecord | None
+    event: FleetEvent,
+    bucket: ReportBucket,
+    changes: InventoryChanges,
+    rules: RuleRecord | None,
+    observe: Callable[[FindingHistory], None] = lambda _: None,
 ) -> tuple[list[DueScan], StackInventory]:
-    """Return the due scans, and the inventory with what the next run needs. A manual run scans all stacks."""
+    """Return the due scans, and the inventory with what the next run needs. A manual run scans all stacks.
+
+    `observe` gets each history that is loaded, in several threads.
+    """
     planner = _ScanPlanner(event, bucket, changes, rules)
     members = interleave((*changes.destroyed, *changes.discovered), lambda member: member.account)
-    plans = map_concurrently(planner.plan, members)
+    plans = map_concurrently(lambda member: planner.plan(member, observe), members)
     scans = [plan.scan for plan in plans if plan.scan]
 
     global_regions: dict[str, set[str]] = {member.account: set() for member in changes.discovered}
@@ -98,11 +105,13 @@ class _ScanPlanner:
         for marks in changes.inventory.marks:
             self._marks[marks.account][marks.region] = marks
 
-    def plan(self, member: FleetMember) -> _StackPlan:
+    def plan(self, member: FleetMember, observe: Callable[[FindingHistory], None]) -> _StackPlan:
         # A member account decides how large its histories are. Stacks that are not checked in time are due.
         history = None
         if time.monotonic() < self._deadline:
             history = _load_history(self._bucket, member.stack_id)
+        if history:
+            observe(history)
 
         was_scanned = history is not None and history.updated_at >= member.due_since
         if was_scanned or not member.due_since:

@@ -120,6 +120,7 @@ def _build_report(
 
     report = build_fleet_report(rows, now=now, unreadable=unreadable, unwatched=unwatched)
     warnings = [marks.warning for marks in inventory.marks if marks.problem]
+    warnings += [text for search in inventory.creation_searches for text in search.list_warnings()]
     return report.model_copy(update={"exclusions": inventory.exclusions, "warnings": warnings})
 
 

@@ -22,6 +22,7 @@ from driftwarden.core.installation import Installation, get_installation
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
+from driftwarden.core.unmanaged import UNMANAGED_ADVICE
 from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.fleet.reverts import REVERT_ROLE_NAME, is_protected, list_parents
 from driftwarden.fleet.sources import FleetDefinition
@@ -97,6 +98,8 @@ class RevertEnvironment(FunctionEnvironment):
         Raises:
             GateError: The stack is protected or excluded, reverts are off, or the account lookup failed.
         """
+        if stack.ref.is_placeholder:
+            raise GateError(f"{UNMANAGED_ADVICE}.")
         if tool := find_managing_tool(stack.ref):
             raise GateError(f"Stack {stack.description} is protected from reverts. {tool.note}.")
         tables = self._find_tables(stack)

@@ -68,7 +68,7 @@ def _allows_revert(context: ScanContext, report: StackReport) -> bool:
 
     event = context.event
     environment = context.environment
-    if is_protected(event.ref, environment.deployment):
+    if event.ref.is_placeholder or is_protected(event.ref, environment.deployment):
         return False
     # Only a scan with findings spends requests on a member account's role.
     if event.role_arn == environment.own_reader_arn or not report.findings:

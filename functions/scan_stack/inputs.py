@@ -47,11 +47,16 @@ def build_inputs(context: ScanContext, state: StackState, rules: RecordedRules) 
     if state.is_stabilizing:
         revision = ""  # A resource that AWS is still changing gets its snapshot in a later scan.
 
+    undeleted: frozenset[str] = frozenset()
+    if state.failed_operation:
+        undeleted = state.failed_operation.undeleted
+
     return ScanInputs(
         next_scan_within=timedelta(minutes=minutes),
         stack_revision=revision,
         services=dict.fromkeys(sorted(list_read_services(event, state)), format_precise_timestamp(started)),
         records=state.records,
+        undeleted=undeleted,
         acceptances=state.acceptances,
         other_stacks=state.other_stacks,
         rules=recorded_rules,

@@ -94,6 +94,12 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
     """
     event = context.event
     deadline = _compute_read_deadline(context.invocation.remaining)
+    if event.ref.is_placeholder:
+        # Imported lazily: the scanners of listed stacks do not need it.
+        from scan_stack.unmanaged import compare_unmanaged
+
+        return compare_unmanaged(context, deadline)
+
     state_clients = create_state_clients(event)
     store = _open_store(context, state_clients)
     if event.is_event_scan:

@@ -103,7 +103,8 @@ def _prepare_history_update(
 ) -> Callable[[FindingHistory], FindingHistory]:
     """Return the function that applies the scan to a history, and looks up who made the changes."""
     finder = None
-    if comparison.author_finder and context.event.attribution:
+    # An unmanaged resource is found through the record that names its creator.
+    if comparison.author_finder and (context.event.attribution or context.stack.ref.is_placeholder):
         finder = replace(comparison.author_finder, history=before, now=comparison.document.finished_at)
 
     def update(history: FindingHistory) -> FindingHistory:

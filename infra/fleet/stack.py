@@ -71,6 +71,7 @@ SCANNER_WRITE_PREFIXES = (
     "names",
     "ownership",
     "rules",
+    "unmanaged",
     "events/scan",
     "digest/queue",
 )
@@ -139,7 +140,9 @@ class FleetInfrastructure(Construct):
 
         self._configure_exclusions()
         self._grant_reader_access(config)
-        if any(SourceKind.CLOUDFORMATION in fleet.kinds for fleet in config.fleets):
+        if any(
+            SourceKind.CLOUDFORMATION in fleet.kinds or fleet.reports_unmanaged for fleet in config.fleets
+        ):
             self._configure_cloudformation()
         if config.event_watched_fleets:
             self._configure_change_events(config.event_watched_fleets)
@@ -182,7 +185,9 @@ class FleetInfrastructure(Construct):
         )
         yield iam.PolicyStatement(
             actions=["s3:GetObject", "s3:PutObject"],
-            resources=self._get_document_arns("latest", "findings", "snapshots", "ownership", "rules"),
+            resources=self._get_document_arns(
+                "latest", "findings", "snapshots", "ownership", "rules", "unmanaged"
+            ),
         )
         yield iam.PolicyStatement(
             actions=["s3:PutObject"], resources=self._get_document_arns("reports", "pages", "events/scan")
@@ -214,7 +219,8 @@ class FleetInfrastructure(Construct):
             actions=["s3:GetObject"], resources=self._get_document_arns("latest", "reports")
         )
         yield iam.PolicyStatement(
-            actions=["s3:GetObject", "s3:PutObject"], resources=self._get_document_arns("findings", "rules")
+            actions=["s3:GetObject", "s3:PutObject"],
+            resources=self._get_document_arns("findings", "rules", "unmanaged"),
         )
         yield iam.PolicyStatement(
             actions=["s3:ListBucket"],
@@ -351,7 +357,7 @@ class FleetInfrastructure(Construct):
             self._coordinator.role,
             reason,
             *fleet_documents,
-            *self._get_document_arns("latest", "findings", "reports", "rules"),
+            *self._get_document_arns("latest", "findings", "reports", "rules", "unmanaged"),
         )
         for function in (self._scanner, self._coordinator):
             suppress_all_resources(function.role, XRAY_JUSTIFICATION)

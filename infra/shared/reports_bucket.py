@@ -24,6 +24,7 @@ _SCAN_PREFIXES: Final = (
     "snapshots",
     "names",
     "ownership",
+    "unmanaged",
     "rules",
     "running",
     "fleets",

@@ -60,6 +60,7 @@ class TemplateStack(cdk.Stack):
                 "memory_size": memory_size,
             }
         )
+        fleet = fleet.model_copy(update={"unmanaged_resources": self._add_unmanaged_parameter()})
         if revert:
             fleet = fleet.model_copy(update={"revert_sources": self._build_revert_sources()})
 
@@ -138,6 +139,16 @@ class TemplateStack(cdk.Stack):
             allowed_values=["yes", "no"],
             default=default,
         )
+
+    def _add_unmanaged_parameter(self) -> str:
+        """Add the parameter for `unmanaged_resources`, and return its token."""
+        return cdk.CfnParameter(
+            self,
+            TEMPLATE_PARAMETERS["unmanaged_resources"],
+            description="Whether to report new resources that belong to no stack. Only critical ones alert.",
+            allowed_values=["yes", "no"],
+            default="yes",
+        ).value_as_string
 
     def _add_memory_parameter(self) -> float:
         """Add the parameter for `memory_size`, and return its token."""

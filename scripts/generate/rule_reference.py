@@ -109,6 +109,9 @@ _CODED_RULES: Final = {
     "P-SG-WIDE": (_GROUP, "A rule admits other private sources. Low if rules are removed or narrowed"),
     "S-PLAINTEXT": (_ANY, "A change that is otherwise below high adds a credential that reports would mask"),
     "S-ROTATED": (_ANY, "The live value is an earlier version of the referenced secret"),
+    "U-CREATED": (_ANY, "A new resource belongs to no stack, and has no critical value"),
+    "U-RETAINED": (_ANY, "A retained resource belongs to no stack, and has no critical value"),
+    "U-TRUST": ("`IAM::*Provider` `RolesAnywhere::TrustAnchor`", "A new one belongs to no stack"),
 }
 """The types and trigger of each rule that is written as code. `render_page` fails if one is missing."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from typing import Any, Final
+from urllib.parse import urlencode
 
 import pytest
 
@@ -44,6 +45,7 @@ role_arns = ["arn:aws:iam::{MEMBER}:role/driftwarden-reader"]
 regions = ["{REGION}", "{OTHER_REGION}"]
 schedule = "rate(6 hours)"
 include = ["[!d]*"]
+unmanaged_resources = true
 revert = true
 
 [[fleets]]
@@ -173,6 +175,39 @@ def test_edit_in_another_region_is_alerted_by_the_next_run_without_a_trail_or_an
     stored = hub.client("s3").get_object(Bucket=bucket, Key="fleets/everything/inventory.json")
     (marks,) = (item for item in json.load(stored["Body"])["marks"] if item["region"] == OTHER_REGION)
     assert (marks["problem"], "sqs.amazonaws.com" in marks["services"]) == ("", True)
+
+
+def add_action_to_url(params: dict[str, Any], **_: Any) -> None:
+    """The emulator's CloudTrail takes the name of an IAM call only from its URL."""
+    params["url"] += "?" + urlencode(params["body"])
+
+
+def test_administrator_in_no_stack_alerts_until_it_is_deleted(gate: GateDriver) -> None:
+    hub = gate.emulator
+    iam = hub.for_account(MEMBER).client("iam")
+    attachment = {"UserName": "intruder", "PolicyArn": "arn:aws:iam::aws:policy/AdministratorAccess"}
+    hub.record_calls()
+    iam.meta.events.register("before-call.iam", add_action_to_url)
+    iam.create_user(UserName="intruder")
+    iam.attach_user_policy(**attachment)
+    for _ in range(2):
+        assert run_fleet(hub, is_scheduled=True)["status"] == "SUCCEEDED"
+
+    alert = gate.deployment.wait_for_alerts({"no_stack"})["no_stack"].body
+    (finding,) = alert["findings"]
+    assert (alert["account"], alert["severity"], finding["logicalId"]) == (
+        MEMBER,
+        "critical",
+        "User-intruder",
+    )
+    refusal = gate.run_cli("revert", "request", finding["id"], "--reason", "remove the user")
+    assert "belongs to no stack" in refusal.output
+
+    iam.detach_user_policy(**attachment)
+    iam.delete_user(UserName="intruder")
+    scan = gate.run_cli("scan", "no_stack")
+    assert scan.status == 0, scan.output
+    assert "the resource was deleted" in gate.deployment.wait_for_alerts({"no_stack"})["no_stack"].raw
 
 
 def test_doctor_sends_a_test_message_to_each_subscribed_topic(gate: GateDriver) -> None:

@@ -29,6 +29,7 @@ TEMPLATE_PARAMETERS: Final = {
     "secrets": "Secrets",
     "secret_kms_key_arns": "SecretKeys",
     "extra_read_actions": "ExtraReadActions",
+    "unmanaged_resources": "UnmanagedResources",
 }
 """The parameters of the single template, by setting. Lists are separated by commas, without spaces."""
 

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
+from driftwarden.core.unmanaged import UNMANAGED_STACK
+
 _CLOUDFORMATION_QUALIFIER: Final = "cfn."
 """Unambiguous, because neither the CDK nor CloudFormation allows a dot in a stack name."""
 
@@ -38,6 +40,11 @@ class StackRef:
         if self.source == SourceKind.CDKD:
             return self.name
         return f"{_CLOUDFORMATION_QUALIFIER}{self.name}"
+
+    @property
+    def is_placeholder(self) -> bool:
+        """Whether this stands for the resources of a region that belong to no stack."""
+        return self.name == UNMANAGED_STACK and self.source == SourceKind.CLOUDFORMATION
 
     @property
     def has_unique_key(self) -> bool:
@@ -74,6 +81,11 @@ class StackId:
     def from_ref(cls, ref: StackRef, account: str) -> StackId:
         """Qualify a stack reference with its account id."""
         return cls(account=account, region=ref.region, name=ref.name, source=ref.source)
+
+    @classmethod
+    def for_unmanaged(cls, account: str, region: str) -> StackId:
+        """Return a region's placeholder stack. Its source puts its acceptances in the control bucket."""
+        return cls(account, region, UNMANAGED_STACK, SourceKind.CLOUDFORMATION)
 
     @property
     def ref(self) -> StackRef:

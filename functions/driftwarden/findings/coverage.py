@@ -39,7 +39,7 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
     """
     document = evidence.document
     records = evidence.inputs.records
-    if document.error or document.during_deployment:
+    if document.error or document.during_deployment or history.ref.is_placeholder:
         return history
     if document.state and document.state.failed_status:
         return history  # The failure has its own notice. A loss that outlasts it is announced then.

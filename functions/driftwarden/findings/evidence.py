@@ -40,6 +40,7 @@ class ScanInputs:
 
     Attributes:
         records: The stack's resources by logical id.
+        undeleted: Those that a failed operation could not delete.
         acceptances: Its acceptances by logical id.
         rules: The rules of the rule file; None if they could not be read or recorded.
         used_rules: Those that matched.
@@ -53,6 +54,7 @@ class ScanInputs:
     """
 
     records: Mapping[str, ResourceState] = field(default_factory=dict, repr=False)
+    undeleted: frozenset[str] = frozenset()
     acceptances: Mapping[str, Sequence[Acceptance]] = field(default_factory=dict, repr=False)
     other_stacks: OtherStacks = NO_OTHER_STACKS
     rules: tuple[FileRule, ...] | None = None

@@ -40,6 +40,23 @@ class LastScan(ExtensibleModel):
     scanner: ScannerInfo | None = None
 
 
+class RetainedResource(ExtensibleModel):
+    """A resource that can outlive its stack. Its ids are redacted.
+
+    Attributes:
+        has_policy: Its `DeletionPolicy` retains it. Otherwise its deletion failed, and a retry can skip it.
+        left_at: When a scan found that it had left the stack, or "".
+    """
+
+    key_fields = ("type", "physical_id")
+
+    logical_id: str
+    type: str
+    physical_id: str
+    has_policy: bool
+    left_at: Timestamp | Literal[""] = ""
+
+
 class FindingHistory(FactRecord, StackFieldsMixin):
     """The open and recently closed findings of a stack.
 
@@ -90,6 +107,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
     state_uri: str = ""
     destroyed_at: Timestamp | Literal[""] = ""
     failed_status: str = ""
+    retained: list[RetainedResource] = Field(default=[])
     nested: list[str] = Field(default=[])
     rules: dict[str, str] | None = None
     used_rules: list[str] = Field(default=[])

@@ -23,6 +23,7 @@ from driftwarden.findings.model import (
 )
 from driftwarden.findings.moves import move_findings
 from driftwarden.findings.notices import track_notices
+from driftwarden.findings.retained import track_retained
 from driftwarden.findings.reverts import check_reverts
 from driftwarden.findings.revisions import (
     add_end,
@@ -56,6 +57,7 @@ def apply_scan(
     findings = _sort_and_limit(findings, before)
     after = before.model_copy(update={"findings": findings, "suppressed": suppressed})
     after = record_scan(after, document)
+    after = track_retained(after, evidence)
 
     # The order matters. Lost watch needs the coverage from before this scan, withheld reads need the notices
     # about coverage, and `track_notices` sorts and limits the notices of all earlier steps.

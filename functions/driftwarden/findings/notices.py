@@ -16,6 +16,7 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState
+from driftwarden.findings.retained import describe_retained
 from driftwarden.findings.suppression_notices import iter_suppression_notices
 from driftwarden.reports.document import Notice
 
@@ -48,7 +49,8 @@ def _list_pending(before: FindingHistory, after: FindingHistory, reported: list[
     pending.extend(notice for notice in reported if _identify(notice) not in announced)
     existed_before = bool(before.updated_at) and not before.destroyed_at
     if existed_before and after.destroyed_at:
-        pending.append(_DESTROYED)
+        message = f"{_DESTROYED.message} {describe_retained(after)}".rstrip()
+        pending.append(Notice(kind=_DESTROYED.kind, message=message))
     return sorted(dict.fromkeys(pending), key=lambda notice: notice.severity.rank)[:_MAX_PENDING]
 
 

@@ -15,9 +15,10 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.unmanaged import MAX_RETRY_TIME
 from driftwarden.findings.ends import is_still_closed
 from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.model import ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.findings.model import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.reports.document import ScanReport
 
 MAX_DEFERRAL: Final = timedelta(hours=1)
@@ -34,7 +35,7 @@ def confirm_value(finding: TrackedFinding, document: ScanReport) -> TrackedFindi
     is_known = (
         current is not None and current.digest == finding.digest and current.level.is_at_least(finding.level)
     )
-    if is_known or not finding.assessment.is_drift:
+    if is_known or not finding.assessment.is_drift or _is_recent_unmanaged_gap(finding, document):
         return _revise(finding, pending_since="")
     if _may_be_deployment_step(finding, document) or (finding.assessment.awaits_deployment and not current):
         return _revise(finding, pending_since=finding.revisions.pending_since or document.finished_at)
@@ -108,6 +109,13 @@ def restate_value(finding: TrackedFinding, **fields: Any) -> TrackedFinding:
 def skip_end_alert(finding: TrackedFinding) -> TrackedFinding:
     """Return a finding whose end is no news, for example because only a setting changed."""
     return _revise(finding, values=(), pending_since="")
+
+
+def _is_recent_unmanaged_gap(finding: TrackedFinding, document: ScanReport) -> bool:
+    """Return whether a failed read of an unmanaged resource is still retried without a message."""
+    if finding.logical_id != COVERAGE_GAP_ID or not document.ref.is_placeholder:
+        return False
+    return not has_elapsed(finding.timeline.first_seen, document.finished_at, MAX_RETRY_TIME)
 
 
 def _may_be_deployment_step(finding: TrackedFinding, document: ScanReport) -> bool:

@@ -36,6 +36,7 @@ def check_account(
     """
     account = clients.account_id
     own_rows = [row for row in status.rows if row.account == account and not row.destroyed_at]
+    own_rows = [row for row in own_rows if not row.ref.is_placeholder]
     if "all" in regions:
         regions = ["*"]
     else:

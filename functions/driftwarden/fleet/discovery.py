@@ -8,7 +8,7 @@ The inventory's stacks are its members. A source is one account's CloudFormation
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -28,6 +28,7 @@ from driftwarden.fleet.inventory import (
 )
 from driftwarden.fleet.listing import StackListing, is_valid_ref
 from driftwarden.fleet.sources import StateSource
+from driftwarden.reports.document import Notice
 
 _UNKNOWN_TIME: Final = ""
 
@@ -45,6 +46,7 @@ class InventoryChanges:
     new: tuple[StackId, ...]
     unselected: tuple[StackId, ...]
     destroyed: tuple[FleetMember, ...] = ()
+    notices: Sequence[Notice] = ()
 
 
 def refresh_inventory(

@@ -17,6 +17,7 @@ from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.fleet.listing import DENIED_REGION
 from driftwarden.scan.cloudtrail.marks import RegionMarks
+from driftwarden.unmanaged.watchlist import UnmanagedResource
 
 NEW_ACCOUNT_SUFFIX: Final = " (new account)"
 REGION_SEPARATOR: Final = ", region "
@@ -103,6 +104,45 @@ class MemberAccounts(ExtensibleModel):
         return self.roles.get(parent, [])
 
 
+class CreationSearch(ExtensibleModel):
+    """How far a fleet has searched one account and region for unmanaged resources.
+
+    Attributes:
+        searched_until: The end of the last complete read of event history.
+        windows: The times of the creations that the next run adds to the watchlist.
+        retained: The resources that could not be added to it yet.
+        gap: A message about what has been undecided for a day, or "".
+        omitted: See `Watchlist`.
+    """
+
+    key_fields = ("account", "region")
+
+    account: str
+    region: str
+    searched_until: Timestamp
+    windows: list[tuple[Timestamp, Timestamp]] = Field(default=[])
+    retained: list[UnmanagedResource] = Field(default=[])
+    gap: str = ""
+    omitted: int = 0
+
+    @property
+    def stack_id(self) -> StackId:
+        """The region's placeholder stack."""
+        return StackId.for_unmanaged(self.account, self.region)
+
+    def list_warnings(self) -> list[str]:
+        """List what the findings of the placeholder stack leave out."""
+        warnings = []
+        if self.gap:
+            warnings.append(self.gap)
+        if self.omitted:
+            warnings.append(
+                f"{self.stack_id.description} is full. {self.omitted:,} more resource(s) had no critical "
+                "finding, and are neither listed nor scanned again."
+            )
+        return warnings
+
+
 class StackInventory(VersionedModel, AlertSettingsMixin):
     """The stacks of a fleet. Known stacks are retained while their source is unreadable.
 
@@ -126,6 +166,7 @@ class StackInventory(VersionedModel, AlertSettingsMixin):
     listed_accounts: list[str] = Field(default=[])
     destroyed: list[FleetMember] = Field(default=[])
     marks: list[RegionMarks] = Field(default=[])
+    creation_searches: list[CreationSearch] = Field(default=[])
     global_regions: dict[str, list[str]] = Field(default={})
     exclusions: list[Exclusion] = Field(default=[])
     excluded: list[FleetMember] = Field(default=[])

@@ -12,7 +12,7 @@ Each run updates two independent summaries in `RegionMarks`:
 from __future__ import annotations
 
 import heapq
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -26,6 +26,7 @@ from driftwarden.core.formatting.timestamps import (
     subtract_windows,
 )
 from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.scan.cloudtrail.attribution.operations import is_configuration_change
 from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, Record
 from driftwarden.scan.cloudtrail.event_sources import get_source_region, list_written_sources
 from driftwarden.scan.cloudtrail.marks import RegionMarks, list_record_marks
@@ -40,11 +41,19 @@ _READ_LAG: Final = timedelta(seconds=60)
 """Reads can lag behind a write, by this much for SQS (SetQueueAttributes API reference)."""
 
 
-def read_marks(history: EventHistory, account: str, region: str, previous: RegionMarks | None) -> RegionMarks:
+def read_marks(
+    history: EventHistory,
+    account: str,
+    region: str,
+    previous: RegionMarks | None,
+    observe: Callable[[Record], None] = lambda _: None,
+) -> RegionMarks:
     """Add the writes since the previous run. A failed or incomplete read is returned in `problem`.
 
     After a problem, both summaries start again: all services are marked, and nothing is covered. The first
     run also marks all services. Any other run extends the previous summaries.
+
+    `observe` gets every record, including those that change no configuration, such as `RunInstances`.
     """
     now = datetime.now(UTC)
     until = format_timestamp(now)
@@ -55,8 +64,10 @@ def read_marks(history: EventHistory, account: str, region: str, previous: Regio
     collector = _WriteCollector(before, now)
     problem = ""
     try:
-        for record in history.iter_writes(region, (since, shift_timestamp(until))):
-            collector.add(record)
+        for record in history.iter_records(region, (since, shift_timestamp(until))):
+            observe(record)
+            if is_configuration_change(record):
+                collector.add(record)
     except (EventHistoryError, DriftwardenError) as error:
         problem = str(error)
     seen_at = format_precise_timestamp(datetime.now(UTC))

@@ -284,7 +284,13 @@ def build_fleet_report(
         unwatched: Items to list as not watched.
     """
     rows = sorted(rows, key=_get_sort_key)
-    stacks = [row for row in rows if not row.destroyed_at]
+    # A placeholder is not counted as a stack, and is listed only if it has something to show.
+    listed = [
+        row
+        for row in rows
+        if not row.destroyed_at and (row.level or row.suppressed or not row.ref.is_placeholder)
+    ]
+    stacks = [row for row in listed if not row.ref.is_placeholder]
     worst = Counter(row.level or GOOD for row in stacks)
     return FleetReport(
         schema_version=2,
@@ -300,7 +306,7 @@ def build_fleet_report(
             oldest_finding=min((row.oldest_finding for row in stacks if row.oldest_finding), default=""),
             oldest_scan=min((row.scanned_at for row in stacks if row.scanned_at), default=""),
         ),
-        stacks=stacks,
+        stacks=listed,
         unreadable=[*unreadable],
         unwatched=[*unwatched],
         destroyed=[

@@ -80,6 +80,16 @@ class FleetDefinition(SourceSettings):
     """Glob patterns of the stack names to scan."""
     owners: dict[ShortString, ShortString] = {}
     """Owners by stack name pattern. The first match takes precedence over `owner`."""
+    # Not strict, because the single template passes "yes" or "no".
+    unmanaged_resources: Annotated[bool, Field(strict=False)] | None = None
+    """Report new resources that belong to no stack. On by default, unless `include` limits the stacks."""
+
+    @property
+    def reports_unmanaged(self) -> bool:
+        """The setting `unmanaged_resources`, or its default."""
+        if self.unmanaged_resources is None:
+            return "*" in self.include
+        return self.unmanaged_resources
 
     @property
     def is_remote(self) -> bool:
@@ -105,6 +115,10 @@ class FleetDefinition(SourceSettings):
     def revert_kinds(self) -> tuple[SourceKind, ...]:
         """The sources that reverts cover if they are on. Whoever can write cdkd's state can forge a stack."""
         return tuple(self.revert_sources or [self.source or SourceKind.CLOUDFORMATION])
+
+    def selects_region(self, region: str) -> bool:
+        """Return whether a region matches one of the fleet's patterns."""
+        return any(fnmatchcase(region, pattern) for pattern in self.regions)
 
     def selects(self, ref: StackRef) -> bool:
         """Return whether the stack has one of the fleet's sources, and matches its patterns."""

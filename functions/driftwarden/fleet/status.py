@@ -87,6 +87,8 @@ def _load_rows(
             watched.add(stack)
         elif find_exclusion(exclusions, stack):
             excluded.add(stack)
+        elif stack.ref.is_placeholder:
+            continue  # It has no findings, or its fleet no longer reports them.
         elif not deployment or now - modified_at < DESTROYED_RETENTION:
             # Results outlive their stacks, and no summary caches those of a stack that is no longer watched.
             recent.add(stack)

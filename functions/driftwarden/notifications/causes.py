@@ -146,6 +146,16 @@ class Update:
     exit_status: int = 0
 
     @property
+    def is_minor_unmanaged(self) -> bool:
+        """Whether it is about resources that belong to no stack, and none of its changes is critical."""
+        if self.stack is None or not self.stack.ref.is_placeholder:
+            return False
+        levels: list[SeverityLevel | None] = [self.cause.level]
+        if self.changes:
+            levels += [self.changes.last_alert.level, *(change.level for change in self.changes.items)]
+        return SeverityLevel.CRITICAL not in levels
+
+    @property
     def is_due(self) -> bool:
         """Whether a sender has to send or record it, unless the policy holds it."""
         return self.change != "unchanged" and not self.hold

@@ -55,7 +55,7 @@ class Situation:
 
     def alerts_every_scan(self, update: Update) -> bool:
         """Return whether the rule file sets `every_scan` for an update's severity."""
-        return update.cause.level in self.settings.every_scan
+        return update.cause.level in self.settings.every_scan and not update.is_minor_unmanaged
 
     def is_in_inventory(self, update: Update) -> bool:
         """Return whether an update belongs in the one message about a fleet's first scans."""

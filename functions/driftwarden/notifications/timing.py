@@ -46,6 +46,8 @@ class TimingRule:
         if update.cause.kind == "destroyed" and update.stack in self._deleted_for_digest:
             return Timing.DIGEST
         changes = update.changes
+        if changes and update.is_minor_unmanaged:
+            return Timing.DIGEST
         if changes is None or not changes.is_complete:
             return Timing.AT_ONCE
         timing = max(self._judge_all(update, changes), default=Timing.AT_ONCE)

@@ -40,6 +40,8 @@ class Urgency(Enum):
 
 def list_urgent_updates(record: FactRecord, now: str) -> list[Update]:
     """List the updates for the urgent topic. An end is only recorded, because its incident announces it."""
+    if isinstance(record, FindingHistory) and record.ref.is_placeholder:
+        return []
     builder = UpdateBuilder(record, now, owner="", route=Route.URGENT)
     updates: list[Update] = []
     for problem in record.problems:

@@ -15,6 +15,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import escape_pattern, format_path
 from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
 
@@ -63,6 +64,19 @@ def format_author_rule(
         f"path = {_quote(format_path(finding.path))}",
         f"by = {_quote(role)}",
         f"max_severity = '{level}'",
+        f"reason = {_quote(reason)}",
+    ]
+
+
+def format_creator_rule(role: str, reason: str) -> list[str]:
+    """Return the TOML lines of a rule that hides a role's unmanaged resources, unless they are critical."""
+    return [
+        "[[ignore]]",
+        f"stack = '{UNMANAGED_STACK}'",
+        "type = '*'",
+        f"path = '{UNMANAGED_PATH}'",
+        f"by = {_quote(role)}",
+        "max_severity = 'low'",
         f"reason = {_quote(reason)}",
     ]
 

@@ -23,6 +23,7 @@ from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.model import ABSENT, Path, SeverityLevel
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.severity import Severity
+from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.reports.narrowing import (
     Change,
     narrow_change,
@@ -71,6 +72,8 @@ def summarize_finding(finding: Finding) -> str:
     """
     if not finding.path:
         return _describe_deletion(finding.resource_type)
+    if finding.path == (UNMANAGED_PATH,):
+        return _format_reason(finding.severity.rule, finding.severity.reason)
     if sentence := _describe_open_port(finding):
         return sentence
     change = _select_change(finding)
@@ -116,6 +119,8 @@ def summarize_path(resource_type: str, path: Path, rule: str, reason: str) -> st
     consequence = _format_reason(rule, reason)
     if not consequence:
         return text
+    if path == (UNMANAGED_PATH,):
+        return consequence
     return f"{consequence} ({text})"
 
 

@@ -22,6 +22,7 @@ from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.managed_stacks import ManagingTool, find_managing_tool
 from driftwarden.core.model import SourceKind, StackId, StackRef, StateOrigin
+from driftwarden.core.unmanaged import UNMANAGED_ADVICE
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import (
@@ -95,6 +96,8 @@ class StackCommands:
         """Return the advice that replaces a finding's revert, or "" if it can be reverted."""
         if finding.severity.is_leaked_key:
             return REPLACE_LEAKED_KEY
+        if self.ref.is_placeholder:
+            return UNMANAGED_ADVICE
         if self.failed_status:
             return REPAIR_ADVICE.format(status=self.failed_status)
         if self.tool:
@@ -116,7 +119,8 @@ class StackCommands:
 
     def can_keep(self, finding: Finding) -> bool:
         """Return whether to offer `keep`."""
-        return self.can_accept(finding) and finding.kind is not Kind.ADDITION and not self.tool
+        has_template = not (self.tool or self.ref.is_placeholder)
+        return self.can_accept(finding) and finding.kind is not Kind.ADDITION and has_template
 
     def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
         """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more."""
@@ -145,6 +149,9 @@ class StackCommands:
         """
         if self.failed_status:
             yield from self._iter_failure_steps(findings)
+            return
+        if self.ref.is_placeholder:
+            yield from self._iter_unmanaged_steps(findings)
             return
         tool = self.tool
         with_commands = [item for item in findings if item.path or (item.revertible and not tool)]
@@ -175,6 +182,16 @@ class StackCommands:
                 "For the commands of the other findings, open the HTML report or create one",
                 self.format_drift("--format", "html", "-o", "report.html"),
             )
+
+    def _iter_unmanaged_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
+        yield from map(NextStep, dict.fromkeys(map(self.find_revert_advice, findings)))
+        for finding in filter(self.can_accept, findings[:MAX_ADVISED_FINDINGS]):
+            yield NextStep(
+                f"To accept {_format_name(finding)}", self.format_suppress_command("accept", finding)
+            )
+            if finding.status and finding.status.tool_role:
+                command = self.format_suppress_command("ignore", finding)
+                yield NextStep("To ignore all that this role creates, unless it is critical", command)
 
     def _iter_failure_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
         if any(finding.severity.is_leaked_key for finding in findings):

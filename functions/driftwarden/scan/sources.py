@@ -60,12 +60,12 @@ def open_source(  # noqa: PLR0913 - independent options, all passed by keyword
     from driftwarden.state.cloudformation.source import CloudFormationSource
 
     control = open_control_store(control_clients or clients, control_bucket, clients.account_id)
-    get_state_bucket = cache(partial(_find_optional_bucket, clients, state_bucket))
+    get_state_bucket = cache(partial(find_optional_bucket, clients, state_bucket))
     lookup = OwnershipLookup(clients, get_state_bucket, StateKeys(state_prefix), options)
     return CloudFormationSource(clients, control, read_attribute, lookup, regions, wait_for_quota)
 
 
-def _find_optional_bucket(clients: Clients, name: str | None) -> StateBucket | None:
+def find_optional_bucket(clients: Clients, name: str | None) -> StateBucket | None:
     """Return cdkd's state bucket. Without the default one, the account has no cdkd stacks."""
     try:
         return find_bucket(clients, name)

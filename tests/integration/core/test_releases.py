@@ -34,6 +34,7 @@ from driftwarden.state.acceptances import AcceptanceDocument
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.ownership.index_format import _Header
 from driftwarden.state.unconfirmed import UnconfirmedDocument, save_unconfirmed
+from driftwarden.unmanaged.watchlist import Watchlist
 from driftwarden.version import __version__
 from scripts.generate.json_schemas import DOCUMENT_MODELS
 from tests.support.handlers.fleet import ACCOUNTS, FleetHarness, fleet
@@ -75,7 +76,7 @@ MODELS: dict[str, type[VersionedModel]] = {
 }
 """By key prefix."""
 
-UNRELEASED: tuple[type[VersionedModel], ...] = (ChangeBatch, DigestState, StoredMoveIndex)
+UNRELEASED: tuple[type[VersionedModel], ...] = (Watchlist, ChangeBatch, DigestState, StoredMoveIndex)
 """No release has written these yet. Move them to `MODELS` when you record the objects of the next one."""
 
 

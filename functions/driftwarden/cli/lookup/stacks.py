@@ -16,11 +16,12 @@ from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.construct_paths import contains_construct, find_selector, is_construct_path
 from driftwarden.core.errors import UsageError
-from driftwarden.core.finding_ids import find_stack, is_finding_id
+from driftwarden.core.finding_ids import find_stack, is_finding_id, is_stack_of
 from driftwarden.core.formatting.names import format_stack_name, join_names
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.stack_query import ALL_REGIONS, StackQuery, format_choices, is_pattern
+from driftwarden.core.unmanaged import UNMANAGED_ADVICE, UNMANAGED_STACK
 from driftwarden.state.selection import search_stacks
 from driftwarden.state.source import StackSource
 
@@ -95,6 +96,7 @@ class StackSearch:
             StateNotFound: There is no such stack.
             UsageError: Several stacks match.
         """
+        self._refuse_unmanaged(targets)
         if names:
             refs = self.select(names)
         else:
@@ -111,6 +113,14 @@ class StackSearch:
             self.sources.regions = (ALL_REGIONS,)
             return self.find_owner(ids)
         raise self.sources.build_not_found_error(StackQuery(ids[0]).describe_unknown(()))
+
+    def _refuse_unmanaged(self, targets: Sequence[str]) -> None:
+        """Raise UsageError for a placeholder stack's finding. Only the deployment's records have it."""
+        clients = self._session.clients
+        for finding_id in filter(is_finding_id, targets):
+            for region in clients.list_known_regions("cloudtrail"):
+                if is_stack_of(finding_id, StackId.for_unmanaged(clients.account_id, region)):
+                    raise UsageError(f"{UNMANAGED_ADVICE}.")
 
     def _find_owner_of_path(self, path: str, refs: Sequence[StackRef]) -> StackRef:
         def has_resource(ref: StackRef) -> bool:
@@ -149,6 +159,10 @@ class StackSearch:
             refs = self.sources.search(partial(_select_by_path, query.name, nested))
         else:
             refs = self._search_name(query.name, nested=nested)
+        if not refs and query.name == UNMANAGED_STACK:
+            raise UsageError(
+                f"{UNMANAGED_ADVICE}. `driftwarden status {UNMANAGED_STACK}` lists the findings."
+            )
         if not refs:
             raise self.sources.build_not_found_error(self._describe_unknown(query))
         self._check_unambiguous(query, refs)

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import Final, get_args
 
+from driftwarden.compare.severity.unmanaged import RETAINED
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument, DigestAction
 
 _MAX_CHANGE_LINES: Final = 8
@@ -42,6 +44,9 @@ def format_digest_line(line: AlertDigestLine) -> str:
         count = format_count(line.stack_count, "short-lived stack")
         return f"{level}  {count} deleted: {_format_stacks(line)}, {_format_times(line)}"
 
+    if line.path == UNMANAGED_PATH and "set" in line.counts:
+        return f"{level}  {summarize_unmanaged(line)}, {_format_times(line)} (last: {line.logical_id})"
+
     author = ""
     if line.author:
         author = f" by {line.author}"
@@ -57,8 +62,18 @@ def format_digest_line(line: AlertDigestLine) -> str:
     return text
 
 
+def summarize_unmanaged(line: AlertDigestLine) -> str:
+    """Format `3 resources outside any stack, created by role Terraform`."""
+    resources = format_count(line.finding_count, "resource")
+    if line.summary == RETAINED.reason:
+        return f"{resources} left behind by a stack"
+    return f"{resources} outside any stack, created by {line.author}"
+
+
 def format_property(line: AlertDigestLine) -> str:
     """Format `Orders DelaySeconds` for one resource, or `DelaySeconds of 3 SQS::Queue resources`."""
+    if line.path == UNMANAGED_PATH and line.finding_count > 1:
+        return f"{line.finding_count:,} resources"
     path = shorten_middle(line.path, _MAX_PART_LENGTH)
     if line.finding_count <= 1:
         return f"{line.logical_id} {path}".strip()

@@ -12,12 +12,17 @@ from driftwarden.core.advice import format_cli_command
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE
 from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.notifications.alert.build import list_stack_groups
 from driftwarden.notifications.alert.entries import EntryLists
 from driftwarden.notifications.alert.message import MAX_BYTES, Headline, format_subject
 from driftwarden.notifications.alert.model import AlertChange, AlertDigestLine, AlertDocument
 from driftwarden.notifications.alert.render import render_alert
-from driftwarden.notifications.alert.text_digest import format_digest_line, format_property
+from driftwarden.notifications.alert.text_digest import (
+    format_digest_line,
+    format_property,
+    summarize_unmanaged,
+)
 from driftwarden.notifications.digest.lines import UNKNOWN_AUTHOR, Line
 from driftwarden.reports.storage.location import ReportLocation
 
@@ -152,6 +157,8 @@ def _describe_line(line: Line) -> AlertDigestLine:
 def _summarize_change(line: AlertDigestLine) -> Headline:
     if "stackDeleted" in line.counts:
         return Headline(f"{format_count(line.stack_count, 'short-lived stack')} deleted")
+    if line.path == UNMANAGED_PATH and "set" in line.counts:
+        return Headline(summarize_unmanaged(line))
     place = line.stacks[0]
     if line.stack_count > 1:
         place = format_count(line.stack_count, "stack")

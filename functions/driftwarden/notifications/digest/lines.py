@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.notifications.alert.model import DigestAction
 from driftwarden.notifications.digest.queue import QueuedChange
@@ -107,7 +108,7 @@ class Digest:
 
 def describe_change(change: QueuedChange) -> tuple[LineKey, Entry]:
     """Return a queued change as an entry, with the key of its line."""
-    key = LineKey(change.action, "", change.resource_type, change.path)
+    key = LineKey(change.action, "", _get_line_type(change.resource_type, change.path), change.path)
     if change.action in ("set", "undone"):
         author = " and ".join(sorted(change.authors)) or UNKNOWN_AUTHOR
         key = key._replace(action="set", author=author)
@@ -140,7 +141,16 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
         finding_id=finding.get_id(stack),
         summary=summary,
     )
-    return LineKey("open", author, finding.type, finding.path, finding.level), entry
+    return LineKey(
+        "open", author, _get_line_type(finding.type, finding.path), finding.path, finding.level
+    ), entry
+
+
+def _get_line_type(resource_type: str, path: str) -> str:
+    """An author's unmanaged resources share one line, whatever their types."""
+    if path == UNMANAGED_PATH:
+        return ""
+    return resource_type
 
 
 def _rank_line(line: Line) -> tuple[int, bool, int, str]:

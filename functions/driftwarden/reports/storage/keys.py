@@ -25,6 +25,7 @@ RULE_RECORDS: Final = "rules/"
 RUNS: Final = "runs/"
 SCAN_LOG: Final = f"{EVENTS}scan/"
 SNAPSHOTS: Final = "snapshots/"
+UNMANAGED: Final = "unmanaged/"
 _STACK_PATH_SEGMENTS: Final = 3
 
 
@@ -94,6 +95,11 @@ def build_resource_index_key(stack: StackId) -> str:
 def build_move_index_key(stack: StackId) -> str:
     """Return the key of the index that lists the resources of each stack in an account and region."""
     return f"{OWNERSHIP}{stack.account}/moves/{encode_segment(stack.region)}.json"
+
+
+def build_watchlist_key(stack: StackId) -> str:
+    """Return the key of the list of the unmanaged resources in an account and region."""
+    return f"{UNMANAGED}{stack.account}/{encode_segment(stack.region)}.json"
 
 
 def parse_stack_key(key: str, prefix: str) -> StackId | None:

@@ -79,7 +79,13 @@ class EventHistory:
     def iter_writes(
         self, region: str, window: Window, max_pages: int = MAX_PAGES, name: str = ""
     ) -> Iterator[Record]:
-        """Yield the configuration changes that a region logged in a window, newest first.
+        """Like `iter_records`, but yield only the changes of a configuration."""
+        return filter(is_configuration_change, self.iter_records(region, window, max_pages, name))
+
+    def iter_records(
+        self, region: str, window: Window, max_pages: int = MAX_PAGES, name: str = ""
+    ) -> Iterator[Record]:
+        """Yield the calls that a region logged as writes in a window, newest first.
 
         Args:
             region: The region that logs the events.
@@ -103,7 +109,7 @@ class EventHistory:
         }
         while self._pages < max_pages:
             response = self._send(region, request)
-            yield from filter(is_configuration_change, map(_parse_record, response.get("Events", [])))
+            yield from map(_parse_record, response.get("Events", []))
             if not response.get("NextToken"):
                 return
             request["NextToken"] = response["NextToken"]

@@ -54,6 +54,7 @@ class RegionMarks(ExtensibleModel):
         problem: Why the last window is incomplete.
         covered: The time that consecutive runs have read completely. None before the first run.
         writes: A few windows that contain all writes of that time, by `eventSource`.
+        creations: The parts of the last window in which resources were created, if the fleet reports them.
     """
 
     key_fields = ("account", "region")
@@ -67,6 +68,7 @@ class RegionMarks(ExtensibleModel):
     problem: str = ""
     covered: tuple[Timestamp, Timestamp] | None = None
     writes: dict[str, list[tuple[Timestamp, Timestamp]]] = Field(default={})
+    creations: list[tuple[Timestamp, Timestamp]] = Field(default=[])
 
     @property
     def warning(self) -> str:

@@ -22,6 +22,7 @@ from driftwarden.core.formatting.names import find_similar
 from driftwarden.core.formatting.paths import format_path, matches_segment
 from driftwarden.core.model import Path, ResourceState, Severity, SeverityLevel
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule
+from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.resources.registry import find_parent_type, get_declaration, list_watched_names
 from driftwarden.resources.schema import get_schema
 
@@ -41,7 +42,7 @@ def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str
         if not is_unknown:
             return ""
         return f"{rule.resource_type} is not a known resource type"
-    if not rule.path:
+    if rule.path in ((), (UNMANAGED_PATH,)):
         return ""
 
     types = {record.resource_type for record in selected}

@@ -99,7 +99,10 @@ class _AcceptCommand:
             finding, value_hash, declaration_digest, accepted_by=self.session.clients.caller_arn, reason=text
         )
         control.add_acceptances(stack.ref, stack_arn, {finding.logical_id: [entry]})
-        out.print_line("✓ Accepted. The template is unchanged, so a deploy can overwrite the value.")
+        if stack.ref.is_placeholder:
+            out.print_line("✓ Accepted. A new critical value of this resource still alerts.")
+        else:
+            out.print_line("✓ Accepted. The template is unchanged, so a deploy can overwrite the value.")
         out.print_line(f"To withdraw it: {self._format_command('accept', finding.id, '--withdraw')}")
         if self._run_scanner() and self._is_still_open():
             out.warn("The value has changed since, so the finding is still open. Review its new alert.")

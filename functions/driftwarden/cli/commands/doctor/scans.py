@@ -40,7 +40,8 @@ def check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Chec
     if inventory.gaps:
         yield from (build_failure(name, f"{gap.source}: {gap.reason}") for gap in inventory.gaps)
     elif inventory.members:
-        yield Check("ok", name, f"It has {len(inventory.members)} stack(s).")
+        count = sum(not member.ref.is_placeholder for member in inventory.members)
+        yield Check("ok", name, f"It has {count} stack(s).")
     else:
         settings = "check `source`, `include`, `regions` and `state_prefix`"
         fix = deployment.main.installation.advise(settings, TEMPLATE_SCOPE_FIX)

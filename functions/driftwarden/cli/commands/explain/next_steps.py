@@ -18,7 +18,7 @@ def iter_next_steps(
     """Yield the ways to resolve the findings, and then the advice for a clean or uncompared resource."""
     yield from commands.iter_remediation_steps(findings)
     yield from _offer_keep(details, commands, findings)
-    if findings:
+    if findings and not commands.ref.is_placeholder:
         yield NextStep("Deploying the same template does not undo a change", is_secondary=True)
     if findings and details.scanner:
         yield NextStep("To confirm the result now", commands.format_stack_command("scan"), is_secondary=True)

@@ -124,6 +124,8 @@ def _open_stack(session: CommandSession, target: str, stored: StoredFinding) -> 
     stack = stored.stack
     if stored.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID):
         raise UsageError("The finding is about a scan, not about a resource.")
+    if stack.ref.is_placeholder:
+        raise UsageError("Only the scanner reads a resource that belongs to no stack.")
     if stack.account != session.clients.account_id:
         raise ConfigurationError(f"For live values, add --role-arn with a role in account {stack.account}.")
     if is_finding_id(target):

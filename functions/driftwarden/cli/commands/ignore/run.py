@@ -27,7 +27,12 @@ from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.rule_file import parse_rule_file
-from driftwarden.reports.rule_text import format_author_rule, format_ignore_rule, remove_ignore_rules
+from driftwarden.reports.rule_text import (
+    format_author_rule,
+    format_creator_rule,
+    format_ignore_rule,
+    remove_ignore_rules,
+)
 from driftwarden.state.control import ControlStore
 
 
@@ -106,6 +111,8 @@ def _format_rule(
             f"the rule does not hide the finding's present {target.tracked.level} value. "
             f"Its author: {author}."
         )
+    if target.stack.ref.is_placeholder:
+        return format_creator_rule(role, options.rule_reason)
     level = _find_role_level(target, role) or finding.severity.highest_level
     return format_author_rule(pattern, finding, role, level, options.rule_reason)
 

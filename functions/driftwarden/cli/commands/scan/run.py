@@ -20,7 +20,7 @@ from driftwarden.cli.exit_codes import FAILED
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.exit_codes import INCOMPLETE, combine_exit_codes
+from driftwarden.core.exit_codes import CLEAN, INCOMPLETE, combine_exit_codes
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import parse_timestamp
@@ -197,7 +197,10 @@ def _collect_fleet_results(
         locate_alert_state(deployment.reports, fleet.name).load().record.unsent_stacks
     )
     for stack, report in zip(stacks, load_latest_reports(deployment.reports, stacks), strict=True):
-        if report and parse_timestamp(report.finished_at) >= since:
+        if stack.ref.is_placeholder and report and not report.error:
+            if report.findings:  # They are no drift of any stack.
+                yield ScanResult(name=stack.name, exit_status=CLEAN, message="", report=report)
+        elif report and parse_timestamp(report.finished_at) >= since:
             message = ""
             if stack in waiting:
                 message = _UNCONFIRMED

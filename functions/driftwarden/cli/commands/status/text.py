@@ -39,17 +39,19 @@ def _build_finding_entry(row: Mapping[str, str]) -> Entry:
 def format_summary(report: FleetReport) -> Iterator[StyledLine]:
     """Yield the totals, and a line for each kind of thing that was hidden or not checked."""
     totals = report.totals
-    drifted = sum(bool(row.findings) for row in report.stacks)
+    counts = [len(row.findings) for row in report.stacks if row.findings and not row.ref.is_placeholder]
+    unmanaged = sum(len(row.findings) for row in report.stacks if row.ref.is_placeholder)
     if totals.stacks:
         yield StyledLine(
-            f"{len(report.list_findings()):,} open finding(s) in {drifted:,} of {totals.stacks:,} stack(s).",
+            f"{sum(counts):,} open finding(s) in {len(counts):,} of {totals.stacks:,} stack(s).",
             "title",
         )
-    elif not report.destroyed:
+    elif not (report.destroyed or report.stacks):
         yield StyledLine("No scan result was found, so nothing is known about drift.", "warn")
 
     unwatched = sum(item.kind == "stack" for item in report.unwatched)
     notes = {
+        "open finding(s) are about resources that belong to no stack.": unmanaged,
         "stack(s) were not scanned: the scan failed, is overdue or never ran.": totals.not_scanned,
         "suppressed finding(s) are accepted or ignored (--all).": len(report.list_suppressed()),
         "stack(s) were destroyed; retained resources are not scanned (--verbose).": len(report.destroyed),

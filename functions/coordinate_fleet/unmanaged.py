@@ -1,0 +1,227 @@
+"""Passes a run's creations and retained resources to the scanner, through each region's watchlist.
+
+A placeholder stack is a member of the fleet only while it has resources, or something to decide. Any other
+region costs no request.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from datetime import UTC, datetime
+from typing import Final, NamedTuple
+
+from coordinate_fleet.event import FleetEvent
+from coordinate_fleet.problems import redact_message
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.timestamps import (
+    format_timestamp,
+    has_elapsed,
+    shift_timestamp,
+    subtract_windows,
+)
+from driftwarden.core.model import StackId
+from driftwarden.core.rules.exclusions import find_exclusion
+from driftwarden.core.unmanaged import MAX_RETRY_TIME
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.findings.store import load_history
+from driftwarden.fleet.discovery import InventoryChanges
+from driftwarden.fleet.inventory import CreationSearch, FleetMember, StackInventory
+from driftwarden.fleet.sources import FleetDefinition, StateSource
+from driftwarden.reports.document import Notice
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.cloudtrail.event_sources import get_event_region
+from driftwarden.secrets import MASK
+from driftwarden.unmanaged.watchlist import (
+    REVISION,
+    WATCHED_TYPES,
+    UnmanagedResource,
+    Watchlist,
+    locate_watchlist,
+)
+from runtime.function import log_error
+
+_NEEDS_SCAN: Final = ""
+"""No history has this revision."""
+
+
+class _Region(NamedTuple):
+    search: CreationSearch
+    member: FleetMember | None
+
+
+class PlaceholderPlanner:
+    """Decides which placeholder stacks a run has. Pass each stack's history to `collect`, then call `plan`.
+
+    Args:
+        event: The run.
+        bucket: The reports bucket.
+        sources: The fleet's state sources.
+        previous: The inventory of the previous run.
+        current: That of this run, without placeholder stacks.
+    """
+
+    def __init__(
+        self,
+        event: FleetEvent,
+        bucket: ReportBucket,
+        sources: Iterable[StateSource],
+        previous: StackInventory,
+        current: StackInventory,
+    ) -> None:
+        self._fleet = FleetDefinition.model_validate(event.fleet)
+        self._is_enabled = self._fleet.reports_unmanaged and event.settings.is_frequent
+        self._bucket = bucket
+        self._sources = {source.account: source for source in sources}
+        self._now = format_timestamp(datetime.now(UTC))
+        self._last_run = previous.listed_at
+        self._exclusions = current.exclusions
+        self._searches = {search.stack_id: search for search in previous.creation_searches}
+        self._members = {m.stack_id: m for m in previous.members if m.ref.is_placeholder}
+        self._marks = {StackId.for_unmanaged(m.account, m.region): m for m in current.marks}
+        self._retained: dict[StackId, list[UnmanagedResource]] = defaultdict(list)
+
+        revisions = {member.stack_id: member.revision for member in previous.members}
+        self._deployed_accounts = {
+            m.account for m in current.members if revisions.get(m.stack_id) != m.revision
+        }
+        self._unlisted_accounts = {member.account for member in current.members if member.is_unlisted}
+        self._readable_accounts = {m.account for m in current.marks}.union(current.listed_accounts)
+
+    def collect(self, history: FindingHistory) -> None:
+        """Note what a stack has left behind since the previous run. Thread-safe."""
+        for item in history.retained:
+            is_recent = bool(item.left_at) and item.left_at >= self._last_run
+            if is_recent and item.type in WATCHED_TYPES and MASK not in item.physical_id:
+                stack = StackId.for_unmanaged(history.account, get_event_region(item.type, history.region))
+                resource = UnmanagedResource(
+                    type=item.type,
+                    physical_id=item.physical_id,
+                    since=item.left_at,
+                    former_stack=history.stack,
+                )
+                self._retained[stack].append(resource)
+
+    def plan(self) -> InventoryChanges:
+        """Update the watchlists, and return an inventory of only the placeholder stacks and the searches."""
+        stacks = {*self._marks, *self._retained, *self._members}
+        for stack, search in self._searches.items():
+            if search.windows or search.retained or stack.account in self._unlisted_accounts:
+                stacks.add(stack)
+        selected = {stack for stack in stacks if self._is_enabled and stack.account in self._sources}
+        watched = [stack for stack in sorted(selected) if not find_exclusion(self._exclusions, stack)]
+
+        regions = map_concurrently(self._plan_region, watched)
+        members = [region.member for region in regions if region.member]
+        inventory = StackInventory(
+            fleet=self._fleet.name,
+            members=members,
+            marks=list(self._marks.values()),
+            creation_searches=[region.search for region in regions],
+        )
+        return InventoryChanges(
+            inventory=inventory,
+            discovered=tuple(member for member in members if not member.is_unlisted),
+            new=(),
+            unselected=tuple(sorted(self._members.keys() - selected)),
+        )
+
+    def list_notices(self, searches: Iterable[CreationSearch]) -> list[Notice]:
+        """List a notice for each gap that the previous run did not have."""
+        known = {stack for stack, search in self._searches.items() if search.gap}
+        new = [search for search in searches if search.gap and search.stack_id not in known]
+        return [Notice(kind="coverageLost", message=search.gap) for search in new]
+
+    def _plan_region(self, stack: StackId) -> _Region:
+        due = self._collect_due_work(stack)
+        search, member = _Region(due, self._members.get(stack))
+        # Apart from this step, only a scan changes a watchlist.
+        if due.windows or due.retained or (member and member.due_since):
+            try:
+                search, member = self._update_watchlist(due)
+            except PublishError as error:
+                since = Watchlist().add_work(due.windows, due.retained).waiting_since
+                search = self._name_gap(due, since, log_error(error))
+
+        if marks := self._marks.get(stack):
+            # Consecutive runs overlap. This run's scan reads whatever the due windows have.
+            new = [part for window in marks.creations for part in subtract_windows(window, due.windows)]
+            search = search.model_copy(update={"windows": [*search.windows, *new]})
+            if marks.problem:
+                search = self._name_gap(search, search.searched_until, f"{marks.problem}.")
+        if member:
+            member = self._build_member(stack, member.revision)
+        return _Region(search, member)
+
+    def _collect_due_work(self, stack: StackId) -> CreationSearch:
+        """Return the previous run's search with the retained resources, and any time that runs missed."""
+        first = CreationSearch(account=stack.account, region=stack.region, searched_until=self._now)
+        search = self._searches.get(stack, first)
+        update: dict[str, object] = {
+            "retained": [*search.retained, *self._retained.get(stack, ())],
+            "gap": "",
+        }
+        marks = self._marks.get(stack)
+        if marks and marks.covered and not marks.problem:
+            covered_since, update["searched_until"] = marks.covered
+            if covered_since > search.searched_until:
+                missed = (shift_timestamp(search.searched_until, -EVENT_HISTORY_LAG), covered_since)
+                update["windows"] = [*search.windows, missed]
+        return search.model_copy(update=update)
+
+    def _update_watchlist(self, due: CreationSearch) -> _Region:
+        stack = due.stack_id
+
+        def add_work(old: Watchlist) -> Watchlist:
+            # Fleets of different regions share the list of the region that logs IAM.
+            has_regional_work = bool(old.windows) and not old.is_global_only
+            is_global_only = not (has_regional_work or self._fleet.selects_region(stack.region))
+            return old.add_work(due.windows, due.retained).model_copy(
+                update={"is_global_only": is_global_only}
+            )
+
+        watchlist = locate_watchlist(self._bucket, stack).load().update(add_work).record
+        search = due.model_copy(update={"windows": [], "retained": [], "omitted": watchlist.omitted})
+        if watchlist.problem:
+            search = self._name_gap(search, watchlist.waiting_since, watchlist.problem)
+        if watchlist.needs_scan(self._now):
+            return _Region(search, self._build_member(stack, _NEEDS_SCAN))
+
+        history = load_history(self._bucket, stack).record
+        if history.updated_at < self._members[stack].due_since:  # The last scan left no result.
+            return _Region(search, self._build_member(stack, _NEEDS_SCAN))
+        if watchlist.resources or history.open_findings:
+            return _Region(search, self._build_member(stack, REVISION))
+        return _Region(search, None)
+
+    def _build_member(self, stack: StackId, revision: str) -> FleetMember:
+        source = self._sources[stack.account]
+        if stack.account in self._deployed_accounts:
+            revision = _NEEDS_SCAN  # The deploy may have imported a resource.
+        due_since = ""
+        if previous := self._members.get(stack):
+            due_since = previous.due_since
+        return FleetMember(
+            account=stack.account,
+            region=stack.region,
+            stack=stack.name,
+            source=stack.source,
+            role_arn=source.role_arn or "",
+            state_bucket=source.state_bucket,
+            state_prefix=source.state_prefix,
+            owner=source.get_owner(stack.name),
+            is_unlisted=stack.account not in self._readable_accounts,
+            revision=revision,
+            due_since=due_since,
+        )
+
+    def _name_gap(self, search: CreationSearch, since: str, reason: str) -> CreationSearch:
+        if not since or not has_elapsed(since, self._now, MAX_RETRY_TIME):
+            return search
+        gap = (
+            f"Resources created outside any stack in {search.region} of account {search.account} "
+            f"since {since} may be unreported. {reason} Each run tries again."
+        )
+        return search.model_copy(update={"gap": redact_message(gap)})

@@ -1,0 +1,17 @@
+"""The severity of a resource that belongs to no stack, apart from its properties."""
+
+from typing import Final
+
+from driftwarden.core.severity import Severity, SeverityLevel
+
+CREATED: Final = Severity(
+    level=SeverityLevel.LOW, reason="the resource was created outside any stack", rule="U-CREATED"
+)
+RETAINED: Final = Severity(
+    level=SeverityLevel.LOW, reason="a stack left the resource behind", rule="U-RETAINED"
+)
+NEW_TRUST: Final = Severity(
+    level=SeverityLevel.CRITICAL,
+    reason="an identity provider or trust anchor was created outside any stack",
+    rule="U-TRUST",
+)

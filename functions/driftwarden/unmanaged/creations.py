@@ -1,0 +1,159 @@
+"""Selects the CloudTrail records that create a resource."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Final
+
+from driftwarden.core.formatting.timestamps import Window, has_elapsed, shift_timestamp
+from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, parse_write_event
+from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name, is_invoked_by
+from driftwarden.scan.cloudtrail.event_history import Record
+
+
+@dataclass(frozen=True, slots=True)
+class CreatedType:
+    """How CloudTrail logs the creation of a resource type.
+
+    Attributes:
+        operations: A pattern for `{service}:{operation}`.
+        id_paths: Where a record has the id, separated by spaces. The first path with a value is used.
+        is_idempotent: The call also succeeds if the resource exists, so applications repeat it.
+        grants_trust: The resource lets identities from outside AWS ask for credentials.
+    """
+
+    operations: str
+    id_paths: str
+    is_idempotent: bool = False
+    grants_trust: bool = False
+
+
+CREATED_TYPES: Final = {
+    "AWS::IAM::SAMLProvider": CreatedType(
+        "iam:CreateSAMLProvider", "response.samlProviderArn", grants_trust=True
+    ),
+    "AWS::IAM::OIDCProvider": CreatedType(
+        "iam:CreateOpenIDConnectProvider", "response.openIDConnectProviderArn", grants_trust=True
+    ),
+    "AWS::RolesAnywhere::TrustAnchor": CreatedType(
+        "rolesanywhere:CreateTrustAnchor", "response.trustAnchor.trustAnchorId", grants_trust=True
+    ),
+    "AWS::IAM::User": CreatedType("iam:CreateUser", "response.user.userName request.userName"),
+    "AWS::IAM::Role": CreatedType("iam:CreateRole", "response.role.roleName request.roleName"),
+    "AWS::RDS::DBInstance": CreatedType(
+        r"rds:(CreateDBInstance(ReadReplica)?|RestoreDBInstance\w+)",
+        "response.dBInstanceIdentifier request.dBInstanceIdentifier",
+    ),
+    "AWS::RDS::DBCluster": CreatedType(
+        r"rds:(CreateDBCluster|RestoreDBCluster\w+)",
+        "response.dBClusterIdentifier request.dBClusterIdentifier",
+    ),
+    "AWS::S3::Bucket": CreatedType("s3:CreateBucket", "request.bucketName", is_idempotent=True),
+    "AWS::EC2::SecurityGroup": CreatedType("ec2:CreateSecurityGroup", "response.groupId"),
+    "AWS::Lambda::Function": CreatedType(
+        "lambda:CreateFunction", "response.functionName request.functionName"
+    ),
+    "AWS::KMS::Key": CreatedType("kms:CreateKey", "response.keyMetadata.keyId"),
+    "AWS::SecretsManager::Secret": CreatedType("secretsmanager:CreateSecret", "response.arn request.name"),
+    "AWS::DynamoDB::Table": CreatedType(
+        r"dynamodb:(CreateTable|RestoreTable\w+)", "request.tableName request.targetTableName"
+    ),
+    "AWS::EC2::Instance": CreatedType("ec2:RunInstances", "response.instancesSet.items.instanceId"),
+    "AWS::EC2::VPC": CreatedType("ec2:CreateVpc", "response.vpc.vpcId"),
+    "AWS::SNS::Topic": CreatedType("sns:CreateTopic", "response.topicArn", is_idempotent=True),
+    "AWS::SQS::Queue": CreatedType("sqs:CreateQueue", "response.queueUrl", is_idempotent=True),
+}
+"""The types that can do the most harm come first. They are read first, and dropped last from a full list."""
+
+_SELECTORS: Final = (
+    *CREATED_TYPES.items(),
+    # A renamed user would otherwise count as deleted.
+    ("AWS::IAM::User", CreatedType("iam:UpdateUser", "request.newUserName")),
+)
+_OWNING_SERVICES: Final = (
+    r"appflow|(application-)?autoscaling|batch|controltower|dms|ds|ec2fleet|ecs|eks[\w-]*|elasticbeanstalk"
+    r"|elasticloadbalancing|elasticmapreduce|events|fms|guardduty|imagebuilder|organizations|rds|redshift"
+    r"|(replication\.)?dynamodb|replicator\.lambda|sagemaker|secretsmanager|spot|spotfleet|sso|workspaces"
+    r"|(member\.org\.)?stacksets\.cloudformation"
+)
+"""They create resources for themselves. CloudFormation, Cloud Control, SSM and Step Functions do not."""
+_MIN_PAUSE: Final = timedelta(minutes=5)
+"""Each window costs a request, so closer ones are joined."""
+
+
+@dataclass(frozen=True, slots=True)
+class Creation:
+    """A created resource. Its id can be a stack's secret, so it must not be stored yet."""
+
+    type: str
+    physical_id: str
+    event: WriteEvent
+
+    @property
+    def window(self) -> Window:
+        """The time in which event history has the record."""
+        return self.event.time, shift_timestamp(self.event.time)
+
+
+def list_creations(record: Record, *, is_global_only: bool = False) -> list[Creation]:
+    """List the resources that a call has created, unless an AWS service made them for itself.
+
+    Names, tags and user agents decide nothing, because a caller chooses them.
+
+    Args:
+        record: Any CloudTrail record.
+        is_global_only: Omit regional resources, because the fleet does not select the record's region.
+    """
+    if record.get("errorCode") or not get_field(record, "eventTime") or _is_service_owned(record):
+        return []
+    service = get_field(record, "eventSource").partition(".")[0]
+    operation = f"{service}:{get_operation_name(record)}"
+    for name, created in _SELECTORS:
+        if re.fullmatch(created.operations, operation) and (is_global_type(name) or not is_global_only):
+            event = parse_write_event(record)
+            return [Creation(name, physical_id, event) for physical_id in _list_ids(record, created)]
+    return []
+
+
+def is_global_type(resource_type: str) -> bool:
+    """Return whether a stack in any region can own a resource of this type."""
+    return resource_type.startswith("AWS::IAM::")
+
+
+def join_windows(windows: Iterable[Window]) -> list[Window]:
+    """Return fewer windows that cover the given ones, oldest first."""
+    joined: list[Window] = []
+    for start, end in sorted(windows):
+        if joined and not has_elapsed(joined[-1][1], start, _MIN_PAUSE):
+            joined[-1] = (joined[-1][0], max(joined[-1][1], end))
+        else:
+            joined.append((start, end))
+    return joined
+
+
+def _is_service_owned(record: Record) -> bool:
+    is_aws_managed_key = get_field(record, "responseElements", "keyMetadata", "keyManager") == "AWS"
+    return is_aws_managed_key or is_invoked_by(record, _OWNING_SERVICES)
+
+
+def _list_ids(record: Record, created: CreatedType) -> list[str]:
+    parts = {"request": record.get("requestParameters"), "response": record.get("responseElements")}
+    for path in created.id_paths.split():
+        if ids := list(_iter_texts(parts, path.lower().split("."))):
+            return ids
+    return []
+
+
+def _iter_texts(value: object, path: Sequence[str]) -> Iterator[str]:
+    """Ignore the case of field names, because CloudTrail spells acronyms in several ways: `arn` and `aRN`."""
+    if isinstance(value, list):
+        for item in value:
+            yield from _iter_texts(item, path)
+    elif isinstance(value, dict) and path:
+        fields = {name.lower(): field for name, field in value.items()}
+        yield from _iter_texts(fields.get(path[0]), path[1:])
+    elif isinstance(value, str) and value and not path:
+        yield value

@@ -1,0 +1,141 @@
+"""The comparison step for a placeholder stack. Its result is stored and alerted like that of any stack."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection
+from dataclasses import replace
+from functools import partial
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.findings import StackReport
+from driftwarden.core.rules.ignore_rules import RuleUsage
+from driftwarden.findings.store import StoredRecord, load_history
+from driftwarden.reports.storage.organization import load_members
+from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
+from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import scan_stacks
+from driftwarden.state.control import open_control_store
+from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
+from driftwarden.unmanaged import rating
+from driftwarden.unmanaged.authors import UnmanagedAuthorFinder
+from driftwarden.unmanaged.intake import admit_resources, restore_resources
+from driftwarden.unmanaged.ownership import OwnerSearch
+from driftwarden.unmanaged.watchlist import Watchlist, locate_watchlist
+from runtime.function import redactor
+from runtime.inventory_cache import load_cached_inventory
+from scan_stack.comparison import Comparison, build_report, get_owner
+from scan_stack.context import ScanContext
+from scan_stack.inputs import build_inputs
+from scan_stack.rules import record_rules
+from scan_stack.selection import select_resources
+from scan_stack.session import create_state_clients
+
+
+def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
+    """Update the region's watchlist, and rate its resources. `deadline` is a `time.monotonic` value.
+
+    Raises:
+        PublishError: The watchlist could not be read or saved.
+        ConfigurationError: The role does not work.
+    """
+    event = context.event
+    bucket = context.bucket
+    clients = create_state_clients(event)
+    control = open_control_store(
+        get_default_clients(), context.environment.control_bucket, clients.account_id
+    )
+    # Each step leaves time for the later ones. The last is the lookup of authors.
+    quarter = (deadline - time.monotonic()) / 4
+    rate_limiter = RateLimiter(deadline - quarter / 2, share=BACKGROUND_SHARE * event.quota_share)
+
+    # 1. Decide which resources belong to no stack. A partial scan only reads the known ones again.
+    history = load_history(bucket, context.stack).record
+    stored = locate_watchlist(bucket, context.stack).load()
+    watchlist = restore_resources(stored.record, history)
+    owners = OwnerSearch(
+        access=ReadAccess(region=event.region, clients=clients, rate_limiter=rate_limiter),
+        state_bucket=event.state_bucket,
+        keys=StateKeys(event.state_prefix or DEFAULT_PREFIX),
+        deadline=deadline - 2 * quarter,
+    )
+    if not (event.services or event.is_event_scan):
+        events = EventHistory(clients, deadline - 3 * quarter)
+        watchlist = admit_resources(watchlist, events, owners, redactor.sanitize_text)
+
+    # 2. Read and rate them.
+    resources = {resource.logical_id: resource for resource in watchlist.resources}
+    state = control.attach_acceptances(rating.build_state(event.ref, resources))
+    events = EventHistory(clients, deadline, lambda: load_cached_inventory(bucket, event.fleet).marks)
+    authors = UnmanagedAuthorFinder(
+        state=state, events=events, history=history, redact=redactor.sanitize_text, resources=resources
+    )
+    rule_file = control.load_rule_file()
+    usage = RuleUsage()
+    settings = ScanSettings(
+        undeclared="drift",
+        compare_snapshot=partial(rating.select_differences, resources),
+        find_author=lambda _, finding: authors.find(finding),
+        list_members=partial(load_members, bucket),
+        ignore=rule_file.rules,
+        rule_use=usage,
+        only=select_resources(event, state),
+    )
+    (report,) = scan_stacks([state], clients, settings=settings, redactor=redactor, rate_limiter=rate_limiter)
+
+    # 3. Drop those that are gone, imported or too many.
+    surplus = rating.list_surplus(resources, report)
+    departures = rating.find_departures(report, owners.owners, surplus)
+    _save_watchlist(stored, _record_scan(watchlist, report, departures, len(surplus)))
+    document = build_report(context, _omit_resources(acknowledge_withheld_reads(report), departures))
+    if settings.only:
+        scanned = [resource.logical_id for resource in report.resources]
+        document = document.model_copy(update={"scanned_resources": scanned})
+
+    rules = record_rules(context, control, rule_file)
+    ends = rating.find_ends(history, report, departures)
+    return Comparison(
+        document=document.add_notices(stored.record.pending_notices),
+        owner=get_owner(context, state),
+        inputs=replace(build_inputs(context, state, rules), used_rules=usage.list_used(), proved_ends=ends),
+        author_finder=authors,
+        rules=rules,
+    )
+
+
+def _record_scan(
+    watchlist: Watchlist, report: StackReport, departed: Collection[str], omitted: int
+) -> Watchlist:
+    read = {resource.logical_id for resource in report.resources if rating.was_read(resource)}
+    resources = [
+        resource.model_copy(update={"is_rated": resource.is_rated or resource.logical_id in read})
+        for resource in watchlist.resources
+        if resource.logical_id not in departed
+    ]
+    if resources:
+        omitted += watchlist.omitted
+    return watchlist.model_copy(update={"resources": resources, "omitted": omitted})
+
+
+def _save_watchlist(stored: StoredRecord[Watchlist], scanned: Watchlist) -> None:
+    """Save the scan's list, with whatever a run has added since the scan loaded it."""
+    loaded = stored.record
+
+    def merge(current: Watchlist) -> Watchlist:
+        windows = set(current.windows).difference(loaded.windows)
+        retained = [resource for resource in current.retained if resource not in loaded.retained]
+        notices = [notice for notice in current.pending_notices if notice not in loaded.pending_notices]
+        return scanned.add_work(windows, retained).model_copy(update={"pending_notices": notices})
+
+    stored.update(merge)
+
+
+def _omit_resources(report: StackReport, names: Collection[str]) -> StackReport:
+    return replace(
+        report,
+        findings=tuple(finding for finding in report.findings if finding.logical_id not in names),
+        resources=tuple(resource for resource in report.resources if resource.logical_id not in names),
+    )

@@ -1,0 +1,113 @@
+"""The readers need only the id of an unmanaged resource, and only a dangerous one is critical."""
+
+from __future__ import annotations
+
+import json
+from functools import partial
+from typing import Any
+
+import boto3
+import pytest
+from botocore.client import BaseClient
+from moto import mock_aws
+
+from driftwarden.aws.clients import Clients
+from driftwarden.resources.registry import get_declaration
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import scan_stacks
+from driftwarden.unmanaged.rating import build_state, select_differences
+from driftwarden.unmanaged.watchlist import WATCHED_TYPES, UnmanagedResource
+from tests.support.cli.runner import use_fake_credentials
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.tool_estate import REGION, build_policy
+from tests.support.memory.unmanaged import PLACEHOLDER
+
+MISSING_IN_MOTO = (
+    "GetFunctionRecursionConfig",
+    "GetFunctionScalingConfig",
+    "GetRuntimeManagementConfig",
+    "ListFunctionUrlConfigs",
+)
+
+
+def create_resources(*, is_public: bool) -> dict[str, str]:
+    """Return the physical ids by type."""
+    principal = "*" if is_public else f"arn:aws:iam::{ACCOUNT}:root"
+    network = "0.0.0.0/0" if is_public else "10.0.0.0/16"
+
+    def allow(action: str, **fields: str) -> str:
+        return json.dumps(build_policy(Principal={"AWS": principal}, Action=action, **fields))
+
+    ec2, s3, sns, secrets, functions = map(boto3.client, ("ec2", "s3", "sns", "secretsmanager", "lambda"))
+    role = boto3.client("iam").create_role(RoleName="shop", AssumeRolePolicyDocument=allow("sts:AssumeRole"))
+    group = ec2.create_security_group(GroupName="shop", Description="shop")["GroupId"]
+    ec2.authorize_security_group_ingress(
+        GroupId=group, IpProtocol="tcp", FromPort=22, ToPort=22, CidrIp=network
+    )
+    s3.create_bucket(Bucket="shop")
+    s3.put_bucket_policy(Bucket="shop", Policy=allow("s3:GetObject", Resource="arn:aws:s3:::shop/*"))
+    topic = sns.create_topic(Name="shop")["TopicArn"]
+    if is_public:
+        sns.set_topic_attributes(
+            TopicArn=topic, AttributeName="Policy", AttributeValue=allow("sns:*", Resource="*")
+        )
+    secret = secrets.create_secret(Name="shop", SecretString="text")["ARN"]
+    secrets.put_resource_policy(SecretId=secret, ResourcePolicy=allow("secretsmanager:*", Resource="*"))
+    functions.create_function(
+        FunctionName="shop",
+        Role=role["Role"]["Arn"],
+        Runtime="python3.12",
+        Handler="a.b",
+        Code={"ZipFile": b"code"},
+    )
+    functions.add_permission(
+        FunctionName="shop", StatementId="a", Action="lambda:InvokeFunction", Principal=principal
+    )
+    boto3.client("rds").create_db_instance(
+        DBInstanceIdentifier="shop",
+        DBInstanceClass="db.t4g.micro",
+        Engine="postgres",
+        PubliclyAccessible=is_public,
+    )
+    key = boto3.client("kms").create_key(Policy=allow("kms:*", Resource="*"))
+    return {
+        **dict.fromkeys(("IAM::Role", "S3::Bucket", "Lambda::Function", "RDS::DBInstance"), "shop"),
+        "EC2::SecurityGroup": group,
+        "SNS::Topic": topic,
+        "SecretsManager::Secret": secret,
+        "KMS::Key": key["KeyMetadata"]["KeyId"],
+    }
+
+
+@pytest.mark.parametrize(("is_public", "level"), [(True, "critical"), (False, "low")])
+def test_only_public_resources_are_critical(
+    monkeypatch: pytest.MonkeyPatch, is_public: bool, level: str
+) -> None:
+    use_fake_credentials(monkeypatch, REGION)
+    call = BaseClient._make_api_call
+
+    def call_or_skip(client: Any, operation: str, request: Any) -> Any:
+        if operation in MISSING_IN_MOTO:
+            return {}
+        return call(client, operation, request)
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", call_or_skip)
+    with mock_aws():
+        created = [
+            UnmanagedResource(type=f"AWS::{name}", physical_id=physical_id, since="2026-03-01T10:00:00Z")
+            for name, physical_id in create_resources(is_public=is_public).items()
+        ]
+        resources = {resource.logical_id: resource for resource in created}
+        settings = ScanSettings(undeclared="drift", compare_snapshot=partial(select_differences, resources))
+        (report,) = scan_stacks(
+            [build_state(PLACEHOLDER.ref, resources)], Clients(region=REGION), settings=settings
+        )
+    assert [resource.reason for resource in report.resources if resource.cause] == []
+    assert {item.logical_id: item.severity.level for item in report.findings} == dict.fromkeys(
+        resources, level
+    )
+
+
+def test_watched_types_are_located_by_their_id() -> None:
+    declarations = filter(None, map(get_declaration, WATCHED_TYPES))
+    assert [declaration.name for declaration in declarations if declaration.located_by] == []

@@ -1,0 +1,356 @@
+"""A fleet reports the resources that belong to no stack, and alerts only on the critical ones."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Callable
+
+import pytest
+
+from driftwarden.reports.storage.keys import build_watchlist_key
+from tests.support.cloudformation.fake import FakeCloudFormation
+from tests.support.memory.commands import run, run_status
+from tests.support.memory.fixtures import memory_environment  # noqa: F401
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.tool_estate import build_log_group, build_policy, build_queue
+from tests.support.memory.unmanaged import CLOUDFORMATION, MALLORY, PLACEHOLDER, TERRAFORM, CreationFleet
+from tests.support.notifications.digests import run_digest
+from tests.support.scan.cloudtrail_records import build_role_session
+
+SECRET = "planted-secret-7f3a"
+
+
+@pytest.fixture
+def fleet(monkeypatch: pytest.MonkeyPatch) -> CreationFleet:
+    return CreationFleet(monkeypatch)
+
+
+def create_admin_user(fleet: CreationFleet) -> None:
+    fleet.create_admin_user("cdk-backup")
+
+
+def create_backdoor_role(fleet: CreationFleet) -> None:
+    trust = build_policy(Principal={"AWS": "arn:aws:iam::999988887777:root"}, Action="sts:AssumeRole")
+    fleet.create_role("support", trust=trust)
+    fleet.attach_admin("Role", "support")
+
+
+def create_trust_anchor(fleet: CreationFleet) -> None:
+    anchor = "0b6f3c1e-7d52-4a98-b1c4-5e2f8a9d6c30"
+    fleet.account.add(("AWS::RolesAnywhere::TrustAnchor", anchor, {"Name": "office", "Enabled": True}))
+    response = {"trustAnchor": {"trustAnchorId": anchor}}
+    fleet.log(MALLORY, "rolesanywhere:CreateTrustAnchor", {"name": "office", "enabled": True}, response)
+    fleet.log(MALLORY, "rolesanywhere:CreateProfile", {"name": "office"})
+
+
+@pytest.mark.parametrize("attack", [create_admin_user, create_backdoor_role, create_trust_anchor])
+def test_attack_alerts_once_with_its_author_and_does_not_page(
+    fleet: CreationFleet, attack: Callable[[CreationFleet], None]
+) -> None:
+    totals = fleet.account.response["totals"]
+    attack(fleet)
+    assert fleet.run_hours(1) == []
+    (alert,) = fleet.run_hours(1)
+    assert (alert["topic"], alert["severity"]) == ("alerts", "critical")
+    assert "mallory" in alert["text"]
+    assert "possibly" not in alert["text"].lower()
+    assert "driftwarden revert" not in alert["text"]
+    assert fleet.account.response["totals"]["byLevel"] == totals["byLevel"]
+    assert fleet.run_hours() + fleet.run(hours=24) == []
+
+
+@pytest.mark.parametrize("is_scheduled", [True, False])
+def test_harmless_resource_is_one_low_finding_without_an_alert(
+    fleet: CreationFleet, is_scheduled: bool
+) -> None:
+    fleet.create_role("worker", TERRAFORM)
+    for _ in range(4):
+        fleet.create_queue("jobs")  # An application does that at every start.
+        assert fleet.run(is_scheduled=is_scheduled) == []
+    assert fleet.levels == {"Queue-jobs": "low", "Role-worker": "low"}
+    assert [finding.revisions.number for finding in fleet.history.findings] == [1, 1]
+    status = run_status()
+    assert "Queue-jobs" in status
+    assert "0 open finding(s) in 0 of 1 stack(s)" in status
+    assert run("drift", "--all", "--source", "cloudformation").status == 0
+
+
+def test_every_scan_repeats_no_harmless_resource(fleet: CreationFleet) -> None:
+    fleet.account.objects["ignore.toml"] = b"[alerts]\nevery_scan = true\n"
+    fleet.run_hours(1)
+    fleet.create_queue("jobs")
+    assert (fleet.run_hours(4), fleet.levels) == ([], {"Queue-jobs": "low"})
+
+
+def test_digest_has_one_line_for_each_author(fleet: CreationFleet) -> None:
+    fleet.create_role("worker", TERRAFORM)
+    fleet.create_queue("jobs", TERRAFORM)
+    fleet.create_queue("test")
+    fleet.run_hours()
+    (digest,) = run_digest(fleet.account)
+    lines = [(line["author"], line["findingCount"]) for line in digest["digest"] if "set" in line["counts"]]
+    assert lines == [("mallory", 1), ("role Terraform", 2)]
+    assert "2 resources outside any stack, created by role Terraform" in digest["text"]
+
+
+def test_later_critical_edit_alerts_with_its_own_author(fleet: CreationFleet) -> None:
+    fleet.create_role("worker", TERRAFORM)
+    fleet.run_hours(3)
+    fleet.attach_admin("Role", "worker")
+    (alert,) = fleet.run_hours(1)
+    assert "mallory" in alert["text"]
+    assert "Terraform" not in alert["text"]
+    del fleet.account.resources["worker"]["ManagedPolicyArns"]
+    fleet.run()
+    assert fleet.levels == {"Role-worker": "low"}
+
+
+@pytest.mark.parametrize("end", ["deleted", "imported into stack Jobs"])
+def test_finding_ends_and_the_placeholder_leaves_the_fleet(fleet: CreationFleet, end: str) -> None:
+    role = fleet.create_admin_role("worker")
+    fleet.run_hours(3)
+    if end == "deleted":
+        del fleet.account.resources["worker"]
+        fleet.log(MALLORY, "iam:DeleteRole", {"roleName": "worker"})
+    else:
+        fleet.account.deploy("Jobs", Role=role)
+    (alert,) = fleet.run_hours(1)
+    assert f"the resource was {end}" in alert["text"]
+    assert (fleet.run_hours(), fleet.levels) == ([], {})
+    assert b"no_stack" not in fleet.account.objects["fleets/all/inventory.json"]
+    fleet.run(hours=72)
+    assert "no_stack" not in run_status("--verbose")
+
+
+def test_acceptance_ends_the_finding_until_the_resource_is_created_again(fleet: CreationFleet) -> None:
+    fleet.create_admin_user("backup")
+    fleet.create_queue("jobs")
+    fleet.run_hours()
+    for name in fleet.levels:
+        result = run("accept", fleet.get_id(name), "--reason", "intended", "--yes")
+        assert result.status == 0, result.err
+    assert {alert["topic"] for alert in fleet.run()} == {"alerts"}
+    assert fleet.levels == {}
+    fleet.create_admin_user("backup")
+    (alert,) = fleet.run_hours()
+    assert (alert["severity"], fleet.levels) == ("critical", {"User-backup": "critical"})
+
+
+def test_one_rule_quiets_a_role_below_critical(fleet: CreationFleet) -> None:
+    fleet.create_queue("jobs", TERRAFORM)
+    fleet.run_hours()
+    result = run("ignore", fleet.get_id("Queue-jobs"), "--by", "Terraform", "--reason", "Terraform", "--yes")
+    assert result.status == 0, result.err
+    fleet.create_role("worker", TERRAFORM)
+    fleet.create_admin_role("admin", TERRAFORM)
+    fleet.create_queue("other")
+    fleet.run_hours()
+    assert fleet.levels == {"Role-admin": "critical", "Queue-other": "low"}
+
+
+def test_explain_shows_it_and_revert_and_keep_refuse_it(fleet: CreationFleet) -> None:
+    fleet.create_admin_user("backup")
+    fleet.run_hours()
+    finding = fleet.get_id("User-backup")
+    explained = run("explain", finding)
+    assert explained.status == 0
+    assert all(text in explained.out for text in ("mallory", "AdministratorAccess", f"accept {finding}"))
+    for command in (
+        ("drift", "--revert", "--only", finding),
+        ("drift", "no_stack", "--revert"),
+        ("keep", finding),
+        ("keep", "no_stack", "--only", finding),
+    ):
+        result = run(*command, "--source", "cloudformation")
+        assert result.status != 0
+        assert "Delete it, import it" in " ".join(result.err.split())
+
+
+def test_resource_that_is_gone_or_in_any_stack_is_dropped(
+    fleet: CreationFleet, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    elsewhere = FakeCloudFormation(monkeypatch, "eu-west-1", is_regional=True)
+    fleet.create_queue("namesake")
+    elsewhere.deploy("Far", {"Role": fleet.create_admin_role("far"), "Queue": build_queue("namesake")})
+    fleet.deploy_with_cdkd("Unwatched", Role=fleet.create_admin_role("cdkd"))
+    fleet.create_queue("orders")
+    fleet.create_admin_role("brief")
+    fleet.create_role("orders", CLOUDFORMATION)  # Cloud Control's calls look like this.
+    fleet.run_hours(1)
+    del fleet.account.resources["brief"]
+    assert fleet.run_hours(1) == []
+    assert fleet.levels.keys() == {"Queue-namesake", "Role-orders"}
+
+
+def test_only_a_deploy_that_started_earlier_delays_the_alert(fleet: CreationFleet) -> None:
+    fleet.create_admin_user("backup")
+    fleet.wait(0.2)
+    fleet.account.deploy("Shop", Orders=build_queue("orders")).set_status("UPDATE_IN_PROGRESS")
+    role = fleet.create_admin_role("slow", CLOUDFORMATION)
+    fleet.run_hours(3)
+    assert fleet.levels.keys() == {"User-backup"}
+    fleet.account.deploy("Shop", Orders=build_queue("orders"), Role=role)
+    assert (fleet.run_hours(), set(fleet.levels)) == ([], {"User-backup"})
+
+
+@pytest.mark.parametrize("fault", ["LookupEvents", "GetObject cdkd/", "PutObject unmanaged/"])
+def test_failure_is_retried_and_named_after_a_day(fleet: CreationFleet, fault: str) -> None:
+    fleet.deploy_with_cdkd("Unwatched")
+    fleet.create_admin_user("backup")
+    fleet.account.fault = fault
+    assert fleet.run_hours(3) == []
+    fleet.wait(21)
+    (notice,) = fleet.run_hours(3)
+    assert "may be unreported" in " ".join(notice["text"].split())
+    assert "unreported" in run_status()
+    fleet.account.fault = ""
+    (alert,) = fleet.run_hours()
+    assert "mallory" in alert["text"]
+    assert "unreported" not in run_status()
+
+
+def test_creation_while_the_stacks_cannot_be_listed_is_found_later(fleet: CreationFleet) -> None:
+    fleet.account.api.errors["ListStacks"] = "AccessDenied"
+    fleet.create_admin_user("backup")
+    fleet.run_hours(3)
+    fleet.account.api.errors.clear()
+    fleet.run_hours()
+    assert fleet.levels == {"User-backup": "critical"}
+
+
+def test_failed_read_ends_nothing_and_is_retried(fleet: CreationFleet) -> None:
+    fleet.create_admin_user("backup")
+    fleet.account.fault = "GetUser"
+    assert fleet.run_hours() == []
+    fleet.account.fault = ""
+    assert len(fleet.run_hours(1)) == 1
+    fleet.account.fault = "GetUser"
+    assert fleet.run() == []
+    assert fleet.levels["User-backup"] == "critical"
+    (gap,) = fleet.run(hours=24)
+    assert "GetUser" in gap["text"]
+
+
+def test_corrupt_watchlist_is_announced_and_keeps_the_findings(fleet: CreationFleet) -> None:
+    fleet.create_admin_user("backup")
+    fleet.run_hours()
+    fleet.account.objects[build_watchlist_key(PLACEHOLDER)] = b"{"
+    (alert,) = fleet.run_hours(3)
+    assert "corrupt" in alert["text"]
+    assert fleet.levels == {"User-backup": "critical"}
+
+
+def test_flood_hides_no_critical_resource(fleet: CreationFleet, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("driftwarden.unmanaged.rating.MAX_HARMLESS", 3)
+    monkeypatch.setattr("driftwarden.unmanaged.intake.MAX_ADMITTED", 4)
+    for number in range(10):
+        fleet.create_queue(f"flood-{number}")
+        fleet.wait(0.001)
+    _, url, _ = fleet.create_queue("public")
+    fleet.account.resources[url]["Policy"] = json.dumps(build_policy(Principal="*", Action="sqs:*"))
+    fleet.create_admin_user("backup")
+    fleet.run_hours()
+    assert fleet.levels["User-backup"] == "critical"
+    fleet.run_hours(3)
+    assert Counter(fleet.levels.values()) == {"critical": 2, "low": 3}
+    assert "7 more resource(s)" in run_status()
+
+
+@pytest.mark.parametrize("is_deleted", [True, False])
+def test_resource_that_a_stack_leaves_behind_joins(fleet: CreationFleet, is_deleted: bool) -> None:
+    stack = fleet.account.deploy(
+        "Shop", Orders=build_queue("orders"), Jobs=build_queue("jobs"), Logs=build_log_group("shop")
+    )
+    for name in ("Jobs", "Logs"):
+        stack.template["Resources"][name]["DeletionPolicy"] = "Retain"
+    fleet.run_hours(1)
+    if is_deleted:
+        stack.set_status("DELETE_COMPLETE")
+        (alert,) = fleet.run_hours(1)
+        assert f"It retained Jobs ({build_queue('jobs')[1]}), Logs (shop)." in " ".join(alert["text"].split())
+    else:
+        fleet.account.deploy("Shop", Orders=build_queue("orders"))
+    assert fleet.run_hours() == []
+    assert fleet.levels == {"Queue-jobs": "low", "LogGroup-shop": "low"}
+
+
+def test_no_secret_of_a_stack_or_a_request_is_stored_or_sent(fleet: CreationFleet) -> None:
+    queue_type, url, _ = fleet.create_queue(SECRET, CLOUDFORMATION)
+    resources = {"Queue": (queue_type, url, {"QueueName": {"Ref": "Name"}})}
+    stack = fleet.account.api.deploy("Jobs", resources, parameters={"Name": "****"})
+    stack.template["Resources"]["Queue"]["DeletionPolicy"] = "Retain"
+    environment = {"Variables": {"PASSWORD": SECRET}}
+    fleet.account.add(("AWS::Lambda::Function", "job", {"Environment": environment}))
+    fleet.log(MALLORY, "lambda:CreateFunction20150331", {"functionName": "job", "environment": environment})
+    for hour in range(5):
+        if hour == 2:
+            stack.set_status("DELETE_COMPLETE")
+        assert SECRET not in str([fleet.run_hours(1), fleet.account.objects])
+    assert fleet.levels == {"Function-job": "low"}
+
+
+@pytest.mark.parametrize(
+    ("table", "is_on"),
+    [
+        ({"unmanaged_resources": False}, False),
+        ({"unmanaged_resources": "no"}, False),
+        ({"include": ["Shop*"]}, False),
+        ({"include": ["Shop*"], "unmanaged_resources": True}, True),
+    ],
+)
+def test_setting(monkeypatch: pytest.MonkeyPatch, table: dict[str, object], is_on: bool) -> None:
+    fleet = CreationFleet(monkeypatch, **table)
+    fleet.create_admin_user("backup")
+    assert len(fleet.run_hours()) == is_on
+
+
+def test_turning_it_off_is_announced_if_resources_are_listed(fleet: CreationFleet) -> None:
+    fleet.create_queue("jobs")
+    fleet.run_hours()
+    fleet.table["unmanaged_resources"] = False
+    (alert,) = fleet.run_hours()
+    assert "no longer watched" in " ".join(alert["text"].split())
+    assert "Queue-jobs" not in run_status()
+
+
+def test_hour_without_creations_costs_no_further_request(fleet: CreationFleet) -> None:
+    fleet.account.deploy("Jobs", Queue=fleet.create_queue("jobs", CLOUDFORMATION))
+    fleet.run_hours(3)
+    fleet.run()
+    requests = []
+    for is_on in (True, False):
+        fleet.table["unmanaged_resources"] = is_on
+        fleet.account.operations.clear()
+        fleet.account.api.calls.clear()
+        fleet.run()
+        requests.append(Counter(fleet.account.operations + fleet.account.api.calls))
+    assert requests[0] == requests[1]
+
+
+def test_month_of_deploys_sends_no_alert(fleet: CreationFleet) -> None:
+    account = fleet.account
+    handler = build_role_session("CustomResourceHandler", ACCOUNT)
+    scaling = build_role_session("Scaling", ACCOUNT) | {"invokedBy": "autoscaling.amazonaws.com"}
+    del fleet.table["source"]
+    alerts = []
+    for day in range(30):
+        provider = f"arn:aws:iam::{ACCOUNT}:oidc-provider/oidc.example.com/id/{day}"
+        fleet.log(handler, "iam:CreateOpenIDConnectProvider", {}, {"openIDConnectProviderArn": provider})
+        account.deploy(
+            "Shop",
+            Role=fleet.create_admin_role(f"shop-{day}", CLOUDFORMATION),
+            Provider=("Custom::AWSCDKOpenIdConnectProvider", provider, {}),
+        )
+        fleet.create_queue("made-by-handler", handler)
+        fleet.deploy_with_cdkd(
+            "Jobs", Role=fleet.create_admin_role(f"jobs-{day}", build_role_session("CI", ACCOUNT))
+        )
+        fleet.log(scaling, "ec2:RunInstances", {}, {"instancesSet": {"items": [{"instanceId": f"i-{day}"}]}})
+        account.deploy(f"Preview-{day}", Role=fleet.create_admin_role(f"preview-{day}", CLOUDFORMATION))
+        alerts += fleet.run_hours(day % 3)
+        del account.api.stacks[f"Preview-{day}"], account.resources[f"preview-{day}"]
+        alerts += fleet.run_hours()
+        fleet.wait(22 - day % 3)
+    assert [alert["subject"] for alert in alerts] == []
+    assert fleet.levels == {"Queue-made-by-handler": "low"}
