@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import chain, islice
 
@@ -12,18 +12,23 @@ from driftwarden.notifications.digest.queue import MAX_BATCH_SIZE, QueuedChange,
 from driftwarden.reports.storage.s3 import ReportBucket
 
 
-def queue_updates(bucket: ReportBucket, updates: Iterable[Update]) -> None:
+def queue_updates(bucket: ReportBucket, updates: Sequence[Update]) -> None:
     """Store the changes of the updates for the topic. The digest sends them to chat too.
 
     Raises:
         PublishError: s3:PutObject failed.
     """
-    changes = chain.from_iterable(_iter_changes(update) for update in updates if update.route is Route.TOPIC)
+    deleted = {update.stack for update in updates if update.cause.kind == "destroyed"}
+    changes = chain.from_iterable(
+        _iter_changes(update, is_deleted=update.stack in deleted)
+        for update in updates
+        if update.route is Route.TOPIC
+    )
     while batch := list(islice(changes, MAX_BATCH_SIZE)):
         queue_changes(bucket, batch)
 
 
-def _iter_changes(update: Update) -> Iterator[QueuedChange]:
+def _iter_changes(update: Update, *, is_deleted: bool) -> Iterator[QueuedChange]:
     stack = update.stack
     if stack is None:
         return
@@ -42,12 +47,15 @@ def _iter_changes(update: Update) -> Iterator[QueuedChange]:
         return
 
     for change in changes.items:
+        action = change.action
+        if is_deleted and action == "ended":
+            action = "stackDeleted"
         is_news = update.change != "attributed" or change.is_named_late
         if is_news and not change.is_hidden:
             yield create(
                 id=f"{update.id}-{change.revision}",
                 seen_at=change.seen_at,
-                action=change.action,
+                action=action,
                 severity=change.level,
                 finding_id=changes.finding_id,
                 logical_id=changes.logical_id,

@@ -22,7 +22,7 @@ GUIDES: Final = [DOCS / "tutorial.md", *sorted(DOCS.glob("guides/*.md"))]
 BLOCK: Final = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FLEET: Final = '[[fleets]]\nname = "example"\norganization_id = "o-a1b2c3d4e5"\n'
 CONFIG_TABLES: Final = {"defaults", "fleets", "stacks"}
-RULE_FILE_KEYS: Final = {"ignore", "severity", "exclude", "reminders", "trusted_accounts"}
+RULE_FILE_KEYS: Final = {"ignore", "severity", "exclude", "alerts", "trusted_accounts"}
 
 
 def read(path: Path) -> str:

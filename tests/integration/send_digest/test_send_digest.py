@@ -73,6 +73,18 @@ def test_has_one_line_for_each_author_and_property(shop: WatchedStack) -> None:
     assert not run_digest(shop, DAYS[1])
 
 
+def test_deleted_stack_and_its_findings_share_a_line(shop: WatchedStack) -> None:
+    enqueue(build_change(1, action="stackDeleted"), build_change(2, action="stackDeleted", path=""))
+    (digest,) = run_digest(shop, DAYS[0])
+    assert digest["subject"] == "INFO [digest] Driftwarden: 1 short-lived stack deleted"
+
+
+def test_names_a_permission_set_without_its_suffix(shop: WatchedStack) -> None:
+    enqueue(build_change(authors=["ann (role AWSReservedSSO_On_Call_0123456789abcdef)"]))
+    (digest,) = run_digest(shop, DAYS[0])
+    assert "set once by ann (role On_Call)," in digest["text"]
+
+
 def test_link_has_the_lines_that_do_not_fit(shop: WatchedStack) -> None:
     enqueue(*(build_change(n, path=f"Tags.T{n}", summary="é\nFORGED" * 200) for n in range(100)))
 

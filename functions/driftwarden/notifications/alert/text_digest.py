@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final, get_args
 
 from driftwarden.compare.severity.unmanaged import RETAINED
@@ -9,6 +10,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.roles import IDENTITY_CENTER_PREFIX
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument, DigestAction
 
@@ -16,6 +18,7 @@ _MAX_CHANGE_LINES: Final = 8
 _MAX_OPEN_LINES: Final = 15
 _MAX_STACK_NAMES: Final = 2
 _MAX_PART_LENGTH: Final = 100
+_PERMISSION_SET_ROLE: Final = re.compile(rf"{IDENTITY_CENTER_PREFIX}(\S+)_[0-9a-f]{{16}}")
 
 
 def format_digest(document: AlertDocument) -> list[str]:
@@ -27,8 +30,10 @@ def format_digest(document: AlertDocument) -> list[str]:
         "Changes since the last digest (UTC):": changes,
         "Still open:": [line for line in still_open if line.severity is not SeverityLevel.CRITICAL],
     }
-    texts = []
+    texts: list[str] = []
     for title, lines in sections.items():
+        if lines and texts:
+            texts.append("")
         if lines:
             texts += [title, *map(format_digest_line, lines)]
     total = len(document.digest) + document.omitted.get("digest", 0)
@@ -49,7 +54,7 @@ def format_digest_line(line: AlertDigestLine) -> str:
 
     author = ""
     if line.author:
-        author = f" by {line.author}"
+        author = " by " + _PERMISSION_SET_ROLE.sub(r"\1", line.author)
     if "open" in line.counts:
         events = f"open since {parse_timestamp(line.first_at):%b %d}"
         if author:

@@ -109,8 +109,10 @@ class Digest:
 def describe_change(change: QueuedChange) -> tuple[LineKey, Entry]:
     """Return a queued change as an entry, with the key of its line."""
     key = LineKey(change.action, "", _get_line_type(change.resource_type, change.path), change.path)
-    if change.action in ("set", "undone"):
-        author = " and ".join(sorted(change.authors)) or UNKNOWN_AUTHOR
+    if change.action == "stackDeleted":
+        key = LineKey(change.action, "", "", "")  # The ends of the stacks' findings share this line.
+    elif change.action in ("set", "undone"):
+        author = " or ".join(sorted(change.authors)) or UNKNOWN_AUTHOR
         key = key._replace(action="set", author=author)
     entry = Entry(
         at=change.seen_at,
