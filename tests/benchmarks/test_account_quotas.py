@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.core.model import Outcome
+from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, INTERACTIVE_SHARE
 from driftwarden.scan.stack import scan_stacks
 from infra.config.cron import compute_max_interval
@@ -76,7 +76,7 @@ def report_worst(name: str, runs: list[Usage], capsys: pytest.CaptureFixture[str
 def test_listed_stacks_leave_half_of_each_quota(
     benchmark: Any, requests: dict[str, Requests], mix: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    listed = [WatchedStack(name=f"Shop{n}", region=REGION, source="cdkd") for n in range(STACKS)]
+    listed = [WatchedStack(name=f"Shop{n}", region=REGION, source=SourceKind.CDKD) for n in range(STACKS)]
     stacks = [stagger_schedule(stack, listed) for stack in listed]
     minutes = [int(stack.schedule.removeprefix("cron(").split()[0]) for stack in stacks]
     window = compute_window_minutes(stacks[0])

@@ -28,7 +28,7 @@ CONTEXT: Any = SimpleNamespace(
 
 
 def run_digest(
-    account: Any, now: datetime | None = None, *, event: object = None, **variables: str
+    account: Any, now: datetime | None = None, *, event: Any = None, **variables: str
 ) -> list[Alert]:
     """Invoke the handler, and return what it published. The handler's errors are raised.
 
