@@ -16,6 +16,7 @@ from tests.support.memory.watched_stack import (
     SNAPSHOT,
     WatchedStack,
 )
+from tests.support.notifications.digests import run_digest
 
 __all__ = ["watched"]
 
@@ -32,7 +33,7 @@ def load_suppressed(stack: WatchedStack) -> list[Any]:
 
 @pytest.mark.parametrize(("name", "value"), EDITS)
 @pytest.mark.parametrize("is_event_scan", [False, True])
-def test_returned_value_is_quiet_and_the_same_edit_alerts_again(
+def test_returned_value_is_quiet_and_the_same_edit_is_sent_again(
     watched: WatchedStack, name: str, value: int, is_event_scan: bool
 ) -> None:
     only = LOCATIONS[name][0] if is_event_scan else ""
@@ -42,7 +43,14 @@ def test_returned_value_is_quiet_and_the_same_edit_alerts_again(
     watched.live[name] = watched.template[name]
     assert (watched.scan(only=only), load_suppressed(watched)) == ([], [])
     watched.live[name] = value
-    assert list_drift(watched.scan(only=only)) == [LOCATIONS[name]]
+    alerts = watched.scan(only=only)
+    if is_event_scan and name in ("Https", "Queue", "Cost", "Function"):
+        # The author is known, and the edit is not critical.
+        (digest,) = run_digest(watched)
+        assert (alerts, digest["updates"]) == ([], {"set": 1})
+        assert [(line["logicalId"], line["path"]) for line in digest["digest"]] == [LOCATIONS[name]]
+    else:
+        assert list_drift(alerts) == [LOCATIONS[name]]
     watched.scan()
     (finding,) = json.loads(watched.objects[watched.get_key(LATEST)])["findings"]
     assert "suppression" not in finding
