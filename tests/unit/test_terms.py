@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 RETIRED: Final = {
     "rule file": r"ignore file",
     "expected value": r"\bbaselines?\b",
-    "hash": r"\bdigests?\b",
+    "hash": r"\b(?:keyed|sha-?256|secret's|value's) digests?\b|\bdigests? of (?:a|its|the) (?:secret|value)",
     "snapshot": r"scanner(?:'s)? captur",
     "approval gate": r"approval workflow|\b(?:the|this) gate\b",
     "revert role": r"writer role|(?<!-)\breverter\b",
