@@ -214,6 +214,7 @@ class TestKnownTool:
             assert text.startswith("CRITICAL [drift]")
             assert "--by" not in text
             assert "by job (Release)" in " ".join(text.split())
+        assert "set by role Release" in shop.read_digest()
 
 
 @pytest.mark.parametrize("was_updated", [False, True])

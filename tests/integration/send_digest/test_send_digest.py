@@ -85,6 +85,20 @@ def test_names_a_permission_set_without_its_suffix(shop: WatchedStack) -> None:
     assert "set once by ann (role On_Call)," in digest["text"]
 
 
+@pytest.mark.parametrize(
+    ("summary", "ending"),
+    [
+        ("DelaySeconds changed from 1 to 9", "00:15 (from 1 to 9)"),
+        ("it is slow (DelaySeconds changed from 1 to 9)", "00:15 (from 1 to 9)"),
+        ("it is slow (DelaySeconds changed)", "00:15"),
+    ],
+)
+def test_line_does_not_repeat_its_property(shop: WatchedStack, summary: str, ending: str) -> None:
+    enqueue(build_change(summary=summary))
+    (digest,) = run_digest(shop, DAYS[0])
+    assert digest["text"].splitlines()[1].endswith(ending)
+
+
 def test_link_has_the_lines_that_do_not_fit(shop: WatchedStack) -> None:
     enqueue(*(build_change(n, path=f"Tags.T{n}", summary="é\nFORGED" * 200) for n in range(100)))
 

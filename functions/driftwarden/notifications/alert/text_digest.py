@@ -62,9 +62,21 @@ def format_digest_line(line: AlertDigestLine) -> str:
     else:
         events = f"{_format_counts(line)}{author}, {_format_times(line)}"
     text = f"{level}  {format_property(line)} in {_format_stacks(line)}: {events}"
-    if line.summary:
-        text += f" ({shorten_middle(line.summary, _MAX_PART_LENGTH)})"
+    if detail := _find_detail(line):
+        text += f" ({shorten_middle(detail, _MAX_PART_LENGTH)})"
     return text
+
+
+def _find_detail(line: AlertDigestLine) -> str:
+    """Return what the summary adds to the property's name, such as `from 2 to 0`, unless it is critical."""
+    consequence, separator, values = line.summary.partition(f"{line.path} changed")
+    if not (line.path and separator) or line.severity is SeverityLevel.CRITICAL:
+        return line.summary
+    if not consequence:
+        return values.strip(" ,")
+    if consequence.endswith("(") and values.endswith(")"):
+        return values[:-1].strip()
+    return line.summary
 
 
 def summarize_unmanaged(line: AlertDigestLine) -> str:

@@ -129,8 +129,8 @@ def describe_change(change: QueuedChange) -> tuple[LineKey, Entry]:
 def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[LineKey, Entry]:
     """Return an open finding as an entry, with the key of its line."""
     author = ""
-    if finding.attribution.who:
-        author = finding.attribution.who.summary
+    if finding.attribution.author:
+        author = " or ".join(sorted(writer.name for writer in finding.attribution.author.writers))
     summary = finding.description
     if finding.state is FindingState.UNKNOWN:
         summary += ", which the last scan could not check"
