@@ -153,9 +153,11 @@ class OwnerSearch:
             return []
         local_regions = (self.access.region, "")  # Legacy state can lack a region.
         source = CdkdDeclarations(bucket, self.keys)
-        self._deploys += [
-            _Deploy(ref.name, ref.region in local_regions, "") for ref in source.list_deploying()
-        ]
+        for ref in source.list_deploying():
+            started_at = ""
+            if locked_at := source.find_deploy_start(ref):
+                started_at = format_timestamp(locked_at - _CLOCK_SKEW)
+            self._deploys.append(_Deploy(ref.name, ref.region in local_regions, started_at))
 
         stacks = []
         wants_global_resource = self._wants_global_resource()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Callable
+from datetime import UTC, datetime
 
 import pytest
 
@@ -192,6 +193,22 @@ def test_only_a_deploy_that_started_earlier_delays_the_alert(fleet: CreationFlee
     assert fleet.levels.keys() == {"User-backup"}
     fleet.account.deploy("Shop", Orders=build_queue("orders"), Role=role)
     assert (fleet.run_hours(), set(fleet.levels)) == ([], {"User-backup"})
+
+
+@pytest.mark.parametrize(("has_time", "listed"), [(True, {"User-backup"}), (False, set())])
+def test_cdkd_deploy_that_started_later_delays_no_alert(
+    fleet: CreationFleet, has_time: bool, listed: set[str]
+) -> None:
+    fleet.create_admin_user("backup")
+    fleet.wait(0.2)
+    now = datetime.now(UTC).timestamp() * 1000
+    lock = {"operation": "deploy", "expiresAt": now + 86_400_000}
+    if has_time:
+        lock["timestamp"] = now
+    fleet.account.objects["cdkd/Jobs/us-east-1/lock.json"] = json.dumps(lock).encode()
+    fleet.create_admin_role("deploying")
+    fleet.run_hours()
+    assert fleet.levels.keys() == listed
 
 
 @pytest.mark.parametrize("fault", ["LookupEvents", "GetObject cdkd/", "PutObject unmanaged/"])

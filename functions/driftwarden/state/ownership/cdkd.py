@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection
+from contextlib import suppress
+from datetime import UTC, datetime
 from functools import cache, partial
 
 from driftwarden.core.errors import StateError, StateUnreadable
@@ -28,6 +30,7 @@ class CdkdDeclarations:
         self.description = self.location
         # On Python 3.11, `cached_property` has one lock for all instances, which would block other buckets.
         self._list_etags = cache(partial(bucket.list_etags, keys.root))
+        self._read_lock = cache(partial(read_lock, bucket))
         self._is_deployment_lock = cache(self._check_lock)
 
     def list_stacks(self) -> dict[str, StackDeclarations]:
@@ -48,13 +51,21 @@ class CdkdDeclarations:
                 deploying.append(ref)
         return deploying
 
+    def find_deploy_start(self, ref: StackRef) -> datetime | None:
+        """Return when a deploying stack was locked, or None if its lock has no readable time."""
+        with suppress(StateError, TypeError, ValueError, OverflowError, OSError):
+            lock = self._read_lock(self._keys.build_lock_key(ref))
+            if lock and lock.body:
+                return datetime.fromtimestamp(lock.body.timestamp / 1000, UTC)
+        return None
+
     def _check_lock(self, key: str) -> bool:
         """Return whether a listed lock may belong to a deployment.
 
         A lock that cannot be fetched counts as one. A corrupt or expired lock does not, nor one of our own.
         """
         try:
-            lock = read_lock(self._bucket, key)
+            lock = self._read_lock(key)
         except StateError:
             return True
         if lock is None:
