@@ -85,7 +85,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     send_run_alerts(sender, state, inventory, rows, previous_stacks, is_manual=not is_scheduled)
 
     report = _build_report(event, environment, inventory, rows, now)
-    _store_report(bucket, event.name, report.keep_unknown_fields(previous))
+    _store_report(bucket, event.name, report)
     emit_fleet_metrics(inventory.fleet, report, now, excused)
     sender.raise_errors()
     # One unreadable account has its own alert, and does not mean that scanning has stopped.

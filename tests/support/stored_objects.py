@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from dataclasses import fields, is_dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -43,15 +42,10 @@ def read_bucket(harness: Any) -> dict[str, bytes]:
 
 
 def add_unknown_fields(value: Any) -> Any:
-    """Add `UNKNOWN_FIELD` to a stored object and to each of its parts."""
+    """Add `UNKNOWN_FIELD` to an `ExtensibleModel` and to each of its parts."""
     if isinstance(value, ExtensibleModel):
         parts = {name: add_unknown_fields(getattr(value, name)) for name in value.model_fields_set}
         return value.model_copy(update=parts | {UNKNOWN_FIELD: [1]})
-    if is_dataclass(value) and not isinstance(value, type):
-        parts = {field.name: add_unknown_fields(getattr(value, field.name)) for field in fields(value)}
-        if type(value).__module__ == "driftwarden.findings.parts":  # These are no JSON objects of their own.
-            return replace(value, **parts)
-        return replace(value, **parts | {"unknown_fields": {UNKNOWN_FIELD: [1]}})
     if isinstance(value, dict):
         return {key: add_unknown_fields(item) for key, item in value.items()}
     return type(value)(map(add_unknown_fields, value)) if isinstance(value, list | tuple) else value

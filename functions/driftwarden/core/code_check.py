@@ -1,9 +1,9 @@
 """The stored result of comparing a function's code with its template."""
 
-from driftwarden.core.versioned import ExtensibleModel
+from driftwarden.core.json_model import LenientModel
 
 
-class CodeCheck(ExtensibleModel):
+class CodeCheck(LenientModel):
     """What is known about the code of one function. Hashes have the format of `CodeSha256`.
 
     Attributes:

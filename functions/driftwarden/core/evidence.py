@@ -9,14 +9,13 @@ Terms:
     digest: A short hash without a key. It is only compared with the same digest from another scan.
     capture: The live values that cdkd or a scanner recorded after a deploy, and that later scans expect.
 
-The finding history stores both classes. `unknown_fields` and `key_fields` let `core/versioned.py` preserve
-the fields that a newer release adds.
+The finding history stores both classes.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from typing import Any, ClassVar
+from dataclasses import dataclass
+from typing import Any
 
 from driftwarden.core.severity import SeverityLevel
 
@@ -53,8 +52,6 @@ class Expectation:
     has_capture: bool = False
     has_hash: bool = False
     ignores_undeclared: bool = False
-    key_fields: ClassVar[tuple[str, ...]] = ()
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,8 +85,6 @@ class Observation:
     built_in_level: SeverityLevel | None = None
     is_provisional: bool = False
     is_unproven: bool = False
-    key_fields: ClassVar[tuple[str, ...]] = ()
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

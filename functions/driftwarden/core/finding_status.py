@@ -1,8 +1,8 @@
 """What the finding history adds to a finding."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
-from typing import Any, Final, Literal, TypeAlias
+from dataclasses import dataclass
+from typing import Final, Literal, TypeAlias
 
 Certainty: TypeAlias = Literal["exact", "operation", "resource only"]
 
@@ -28,7 +28,6 @@ class ChangeActor:
     certainty: Certainty
     url: str
     others: tuple[str, ...] = ()
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     @property
     def name(self) -> str:

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any, ClassVar, Final, Literal, NewType, TypeAlias
+from typing import Final, Literal, NewType, TypeAlias
 
 from driftwarden.core.evidence import Evidence
 from driftwarden.core.finding_status import FindingStatus
@@ -85,8 +85,6 @@ class Suppression:
     recheck_at: str = ""
     managed_by: str = ""
     author: str = ""
-    key_fields: ClassVar[tuple[str, ...]] = ()
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     @property
     def is_exception(self) -> bool:

@@ -5,7 +5,7 @@ each string annotation on every cold start.
 """
 
 from functools import lru_cache
-from typing import Annotated
+from typing import Annotated, Any
 
 from pydantic import AfterValidator, BaseModel, ConfigDict
 from pydantic.alias_generators import to_camel
@@ -37,3 +37,7 @@ class LenientModel(JsonModel):
     """A model that ignores unknown fields, for documents that a newer version may have written."""
 
     model_config = ConfigDict(extra="ignore")
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the fields that are set as JSON values with camelCase keys."""
+        return self.model_dump(mode="json", by_alias=True, exclude_unset=True)

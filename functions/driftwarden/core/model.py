@@ -79,7 +79,7 @@ class Acceptance:
         value: The redacted live value. ABSENT for an accepted removal.
         hash: The finding's `Observation.hash`, which identifies a value that is masked.
         expires: The last day on which it applies (ISO 8601, UTC), or "".
-        kind: The finding's kind. Release 0.5.0 did not store it.
+        kind: The finding's kind.
         is_redeclared: Whether a deployment ended it. A rollback must not revive it.
     """
 

@@ -1,20 +1,20 @@
 """The compatibility rules of stored objects.
 
-A release adds fields without changing `schemaVersion`, and every release keeps the fields that it does not
-know. The version increases for a change that an older release must not ignore, such as a new enumeration
-value. The model's `parse` must then convert the earlier versions (see `tests/support/releases`).
+A release adds fields without changing `schemaVersion`, and ignores the fields that it does not know. Only an
+`ExtensibleModel` keeps them. The version increases for a change that an older release must not ignore, such
+as a new enumeration value. The model's `parse` must then convert the earlier versions (see
+`tests/support/releases`).
 """
 
-from dataclasses import fields, replace
 from io import BytesIO
-from typing import Any, ClassVar, Final, Literal, Self, get_args
+from typing import Any, Final, Literal, Self, get_args
 
 from pydantic import ConfigDict
 from pydantic_core import from_json
 
 from driftwarden.core.errors import DriftwardenError, UnsupportedVersion
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.json_model import JsonModel
+from driftwarden.core.json_model import LenientModel
 
 _DESCRIPTIONS: Final = {
     "corrupt": "is corrupt",
@@ -45,27 +45,17 @@ class InvalidObjectError(DriftwardenError):
             raise UnsupportedVersion(f"s3://{bucket}/{key} {self}.") from None
 
 
-class ExtensibleModel(JsonModel):
-    """A part of a stored object. Unknown fields survive `model_copy` and serialization.
+class ExtensibleModel(LenientModel):
+    """A model whose unknown fields survive `model_copy` and serialization.
 
-    Attributes:
-        key_fields: The fields that identify the part. A model that is rebuilt as a list item needs them.
+    Use it for an object that the command writes, because colleagues can have different releases of the
+    command. A plan needs it too, because its id is a hash of all its fields.
     """
 
     model_config = ConfigDict(extra="allow")
-    key_fields: ClassVar[tuple[str, ...]] = ()
-
-    def keep_unknown_fields(self, previous: Self | None) -> Self:
-        """Return this model with the unknown fields, at any depth, of the one that it replaces."""
-        merged: Self = _merge_unknown_fields(self, previous)
-        return merged
-
-    def to_dict(self) -> dict[str, Any]:
-        """Return the fields that are set as JSON values with camelCase keys."""
-        return self.model_dump(mode="json", by_alias=True, exclude_unset=True)
 
 
-class VersionedModel(ExtensibleModel):
+class VersionedModel(LenientModel):
     """A stored object. A subclass declares its version as `schema_version: Literal[1] = 1`."""
 
     schema_version: int
@@ -94,7 +84,7 @@ class VersionedModel(ExtensibleModel):
 
     @classmethod
     def is_outdated(cls, content: dict[str, Any]) -> bool:
-        """Return whether unvalidated JSON has a layout from before 0.5.0, despite its `schemaVersion`."""
+        """Return whether unvalidated JSON is from a release before 0.6.0, despite its `schemaVersion`."""
         return False
 
     def to_json_bytes(self) -> bytes:
@@ -126,69 +116,3 @@ class VersionedModel(ExtensibleModel):
 
     def _dump(self, **selection: Any) -> dict[str, Any]:
         return self.model_dump(by_alias=True, exclude_unset=True, **selection)
-
-
-def _merge_unknown_fields(new: Any, old: Any) -> Any:
-    """Return `new` with the unknown fields of `old`, or `new` itself if it has them all.
-
-    Both are traversed together. Dictionary entries are paired by key, and models by their `key_fields`. For
-    example, a rebuilt row of the stack Shop gets the fields that a newer release added to Shop's old row.
-    """
-    if new is old or type(new) is not type(old):
-        return new
-    if hasattr(new, "key_fields"):
-        if _get_key(new) != _get_key(old):
-            return new
-        return _merge_part(new, old)
-    if isinstance(new, dict):
-        changed = _merge_children(new, old)
-        if not changed:
-            return new
-        return new | changed
-    if isinstance(new, list | tuple) and new and getattr(new[0], "key_fields", ()):
-        return _merge_items(new, old)
-    return new
-
-
-def _merge_items(new: Any, old: Any) -> Any:
-    """Merge each item of a list or tuple with the old item that has the same key."""
-    previous = {_get_key(item): item for item in old}
-    merged = [_merge_unknown_fields(item, previous.get(_get_key(item))) for item in new]
-    if all(after is before for after, before in zip(merged, new, strict=True)):
-        return new
-    return type(new)(merged)
-
-
-def _merge_part(new: Any, old: Any) -> Any:
-    """Merge two models, or two dataclasses. A dataclass keeps its own in `unknown_fields`, if it has any."""
-    if isinstance(new, ExtensibleModel):
-        changed = _merge_children(vars(new), vars(old)) | old.model_extra
-        if not changed:
-            return new
-        return new.model_copy(update=changed)
-    changed = _merge_children(_get_fields(new), _get_fields(old))
-    if getattr(old, "unknown_fields", None):
-        changed["unknown_fields"] = old.unknown_fields
-    if not changed:
-        return new
-    return replace(new, **changed)
-
-
-def _merge_children(new: dict[Any, Any], old: dict[Any, Any]) -> dict[Any, Any]:
-    """Return the values of `new` that gain unknown fields."""
-    changed = {}
-    for key, value in new.items():
-        if isinstance(value, str):
-            continue
-        merged = _merge_unknown_fields(value, old.get(key))
-        if merged is not value:
-            changed[key] = merged
-    return changed
-
-
-def _get_fields(part: Any) -> dict[str, Any]:
-    return {field.name: getattr(part, field.name) for field in fields(part)}
-
-
-def _get_key(part: Any) -> tuple[Any, ...]:
-    return tuple(getattr(part, name) for name in part.key_fields)

@@ -1,8 +1,8 @@
 """An edit of a finding's value, and what event history shows about its author."""
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from enum import StrEnum
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, Literal
 
 from driftwarden.core.finding_status import Certainty, ChangeActor, append_earlier_writers
 from driftwarden.core.json_model import Timestamp
@@ -44,8 +44,6 @@ class AuthorQuery:
     added: tuple[str, ...] = ()
     removed: tuple[str, ...] = ()
     is_policy: bool = False
-    key_fields: ClassVar[tuple[str, ...]] = ()
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,7 +70,6 @@ class Writer:
     url: str = ""
     certainty: Certainty = "resource only"
     is_earlier: bool = False
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     @property
     def name(self) -> str:
@@ -112,8 +109,6 @@ class Author:
     has_gaps: bool = False
     doubt: str = ""
     query: Annotated[AuthorQuery, Record()] | None = None
-    key_fields: ClassVar[tuple[str, ...]] = ()
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     @property
     def confirmed_role(self) -> str:
@@ -185,8 +180,6 @@ class Edit:
     is_pending: bool = False
     can_wait: bool = False
     was_unnamed: bool = False
-    key_fields: ClassVar[tuple[str, ...]] = ("revision",)
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     @property
     def is_undo(self) -> bool:

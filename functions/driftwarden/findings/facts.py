@@ -9,9 +9,9 @@ from typing import Final, Literal, Self
 
 from pydantic import Field
 
-from driftwarden.core.json_model import Timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.core.versioned import ExtensibleModel, VersionedModel
+from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.sent import Incident, SentRecord
 from driftwarden.reports.document import Notice
 
@@ -19,7 +19,7 @@ RUNS_BEFORE_URGENT: Final = 2
 """Watch that is lost for this many consecutive runs is no passing fault."""
 
 
-class Problem(ExtensibleModel):
+class Problem(LenientModel):
     """A fault of Driftwarden's own work that lasts until someone fixes it, such as a denied region.
 
     Attributes:
@@ -31,8 +31,6 @@ class Problem(ExtensibleModel):
         runs: Number of consecutive runs that found it, of which `run` was the last.
         revision: Increases when it returns, and when its severity rises.
     """
-
-    key_fields = ("key",)
 
     key: str
     kind: Literal["fleet", "account", "failed", "undelivered"]

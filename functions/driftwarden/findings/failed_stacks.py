@@ -2,7 +2,6 @@
 
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import COVERAGE_GAP_ID
 from driftwarden.reports.document import Notice, ScanReport
 
 
@@ -15,12 +14,8 @@ def track_failure(before: FindingHistory, after: FindingHistory, document: ScanR
     if origin is None or document.during_deployment or origin.failed_status == before.failed_status:
         return after
     after = after.model_copy(update={"failed_status": origin.failed_status})
-    # Release 0.5.0 announced a failure as an incomplete scan. If that finding is open and the stack has not
-    # changed since, subscribers already know.
-    has_gap = any(finding.logical_id == COVERAGE_GAP_ID for finding in before.open_findings)
-    was_announced = has_gap and before.revision == origin.etag
     has_failed_itself = origin.failed_stack == document.stack
-    if not has_failed_itself or was_announced:
+    if not has_failed_itself:
         return after
     message = (
         f"The stack is {origin.failed_status}. Its remaining resources are still scanned, but findings "

@@ -44,8 +44,7 @@ def follow_gaps(
     """
     if previous is None or not previous.is_open:
         return found
-    # Release 0.5.0 stored no `gaps`. The digests of the two findings then decide.
-    has_new_gap = bool(previous.value.gaps) and not set(found.value.gaps).issubset(previous.value.gaps)
+    has_new_gap = not set(found.value.gaps).issubset(previous.value.gaps)
     if document.is_partial:
         if not has_new_gap:
             return None
@@ -55,7 +54,7 @@ def follow_gaps(
 
     # Alerts describe the last confirmed value, so keeping its digest prevents another alert.
     confirmed = previous.revisions.current
-    if confirmed is None or not previous.value.gaps:
+    if confirmed is None:
         return found
     if not has_new_gap:
         return replace(found, digest=confirmed.digest)

@@ -4,10 +4,9 @@ from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import Field
 
-from driftwarden.core.json_model import Timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
-from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.model import FindingState, TrackedFinding, has_valid_keys
 from driftwarden.findings.sent import SentRecord
@@ -19,7 +18,7 @@ OTHER_RESOURCES: Final = ""
 _EventsName = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d/[0-9a-f-]+$")]
 
 
-class LastScan(ExtensibleModel):
+class LastScan(LenientModel):
     """What `status` shows of the last full or failed scan, so that it need not read the report.
 
     Attributes:
@@ -40,15 +39,13 @@ class LastScan(ExtensibleModel):
     scanner: ScannerInfo | None = None
 
 
-class RetainedResource(ExtensibleModel):
+class RetainedResource(LenientModel):
     """A resource that can outlive its stack. Its ids are redacted.
 
     Attributes:
         has_policy: Its `DeletionPolicy` retains it. Otherwise its deletion failed, and a retry can skip it.
         left_at: When a scan found that it had left the stack, or "".
     """
-
-    key_fields = ("type", "physical_id")
 
     logical_id: str
     type: str
@@ -134,7 +131,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
 
     @classmethod
     def is_outdated(cls, content: dict[str, Any]) -> bool:
-        return has_outdated_findings(content)
+        return content.get("coverageRelease") == "0.5.0" or has_outdated_findings(content)
 
     def is_valid_for(self, empty: Self) -> bool:
         return (

@@ -1,6 +1,6 @@
-"""Converts the authors that 0.5.0 and 0.6.0 stored with a finding.
+"""Converts the authors that 0.6.0 stored with a finding.
 
-Those releases had two lookups. One stored the likeliest write as `who`. The other stored `author`, whose
+That release had two lookups. One stored the likeliest write as `who`. The other stored `author`, whose
 `writers` were names such as `role Release` or `alice`. Both become the `identities` of one `Author`.
 """
 

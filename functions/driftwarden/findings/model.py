@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import StrEnum
 from operator import attrgetter
-from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
+from typing import Annotated, Final, Literal, NamedTuple
 
 from pydantic import AfterValidator, Field
 
@@ -101,8 +101,6 @@ class ConfirmedValue:
     rule: str = ""
     reason: str = ""
     seen_at: Timestamp
-    key_fields: ClassVar[tuple[str, ...]] = ("level",)
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -124,8 +122,6 @@ class Revisions:
     edits: tuple[Annotated[Edit, Record()], ...] = ()
     pending_since: Timestamp | Literal[""] = ""
     is_end_unchecked: bool = False
-    key_fields: ClassVar[tuple[str, ...]] = ("id",)
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     @property
     def current(self) -> ConfirmedValue | None:
@@ -174,8 +170,6 @@ class TrackedFinding:
     evidence: TrackedEvidence = field(default_factory=TrackedEvidence)
     closure: Closure = field(default_factory=Closure)
     revisions: Annotated[Revisions, Record()] = Revisions()
-    key_fields: ClassVar[tuple[str, ...]] = ("key",)
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     def get_id(self, stack: StackId) -> str:
         """Return the id that names the finding in commands."""

@@ -85,8 +85,7 @@ def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str
 def _iter_already_suppressed(before: FindingHistory) -> Iterator[str]:
     """Yield the fingerprints of the accepted or critical values that were hidden before this scan.
 
-    These may have no active notice. A scan may have been unable to compare an accepted path, and release
-    0.5.0 had no notice for a critical value that a rule names.
+    These may have no active notice, because a scan may have been unable to compare their path.
     """
     for finding in before.suppressed:
         if finding.state is FindingState.ACCEPTED or finding.level is SeverityLevel.CRITICAL:

@@ -1,11 +1,8 @@
-"""The parts of a `TrackedFinding`. `stored_finding.py` stores their fields side by side in one object.
-
-A part that contains stored records has `key_fields`, so that `keep_unknown_fields` looks inside it.
-"""
+"""The parts of a `TrackedFinding`. `stored_finding.py` stores their fields side by side in one object."""
 
 import re
 from dataclasses import dataclass, field, fields
-from typing import Annotated, ClassVar, Literal
+from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field
 
@@ -110,7 +107,6 @@ class Attribution:
     author: Annotated[Author, Record()] | None = None
     edited_after: Timestamp | Literal[""] = ""
     author_corrections: Count = 0
-    key_fields: ClassVar[tuple[str, ...]] = ()
 
     @property
     def who(self) -> ChangeActor | None:
@@ -146,7 +142,6 @@ class TrackedEvidence:
     expectation: Annotated[Expectation, Record(), AfterValidator(_validate_digests)] | None = None
     observation: Annotated[Observation, Record()] | None = None
     from_snapshot: bool = False
-    key_fields: ClassVar[tuple[str, ...]] = ()
 
     @property
     def is_provisional(self) -> bool:

@@ -6,9 +6,9 @@ from typing import Any, Final, Literal
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.json_model import Timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import StackId
-from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model import has_valid_keys
 from driftwarden.findings.sent import SentRecord
 from driftwarden.findings.stored_finding import StoredTrackedFinding, has_outdated_findings
@@ -24,7 +24,7 @@ _MAX_DURATION: Final = timedelta(hours=1)
 _EXPIRED: Final = "1970-01-01T00:00:00Z"
 
 
-class UnsavedUpdates(ExtensibleModel):
+class UnsavedUpdates(LenientModel):
     """What a scan could not save in the history. The scan lease passes it to the next scan.
 
     Attributes:
@@ -56,17 +56,10 @@ class _StoredLease(VersionedModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LeaseAcquired:
-    """A lease held by this scan. `etag` is needed to release it; `previous` is the one it took over."""
+    """A lease held by this scan. `etag` is needed to release it. `unsaved` is from an earlier scan."""
 
     etag: str
-    previous: _StoredLease | None = None
-
-    @property
-    def unsaved(self) -> UnsavedUpdates:
-        """What an earlier scan could not save."""
-        if not self.previous:
-            return NOTHING_UNSAVED
-        return self.previous.unsaved
+    unsaved: UnsavedUpdates = NOTHING_UNSAVED
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -126,9 +119,9 @@ def acquire_lease(
         can_take_over = holder.scan_id == scan_id or (holder.partial and not is_partial)
         if holder.expires_at > lease.started_at and not can_take_over:
             return LeaseHeld(scan_id=holder.scan_id, expires=holder.expires_at)
-        taken = lease.model_copy(update={"unsaved": holder.unsaved}).keep_unknown_fields(holder)
+        taken = lease.model_copy(update={"unsaved": holder.unsaved})
         if etag := put_if_unchanged(bucket, key, taken.to_json_bytes(), held_etag):
-            return LeaseAcquired(etag=etag, previous=holder)
+            return LeaseAcquired(etag=etag, unsaved=holder.unsaved)
     raise PublishError(
         f"Every write to s3://{bucket.name}/{key} conflicted. "
         "Allow s3:GetObject, s3:PutObject and s3:DeleteObject on it."
@@ -153,7 +146,7 @@ def release_lease(
     key = build_lease_key(stack)
     try:
         if unsaved.notices or unsaved.findings or unsaved.sent.incidents:
-            expired = _build_expired_lease(unsaved).keep_unknown_fields(lease.previous)
+            expired = _build_expired_lease(unsaved)
             put_if_unchanged(bucket, key, expired.to_json_bytes(), lease.etag)
         else:
             delete_if_unchanged(bucket, key, lease.etag)

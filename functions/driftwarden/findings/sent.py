@@ -1,18 +1,16 @@
 """What subscribers and sinks have received. Only `notifications` writes it."""
 
-from dataclasses import dataclass, field, replace
-from typing import Annotated, Any, ClassVar, Final, Literal, Self
+from dataclasses import dataclass, replace
+from typing import Annotated, Final, Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import Field
 
-from driftwarden.core.json_model import Timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.reports.records import Record
 
 IN_DIGEST: Final = "digest"
 """The `SentAlert.grouping` of a change that was queued for the digest."""
-_REMOVED_FIELDS: Final = frozenset({"chatRetries", "chatOnly", "counts", "metadataCauses"})
 _ReminderTimes = dict[Annotated[str, Field(pattern=r"^\d{1,12}$")], Timestamp]
 
 
@@ -27,7 +25,7 @@ class SentAlert:
         is_digest_only: The finding has had no alert since it last opened.
         pending_revisions: Those that had an alert while their author was pending.
         grouping: Why it had no message of its own, such as `cause` or `inventory`; or "".
-        incident: The name of the incident that a page opened. A page of release 0.5.0 has none.
+        incident: The name of the incident that a page opened.
     """
 
     revision: int
@@ -38,8 +36,6 @@ class SentAlert:
     pending_revisions: tuple[int, ...] = ()
     grouping: str = ""
     incident: str = ""
-    key_fields: ClassVar[tuple[str, ...]] = ()
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     @property
     def is_open(self) -> bool:
@@ -60,7 +56,7 @@ class SentAlert:
         return self.level is not None and self.level.is_at_least(level)
 
 
-class IncidentMember(ExtensibleModel):
+class IncidentMember(LenientModel):
     """A finding, problem or notice that keeps an incident open.
 
     Attributes:
@@ -71,8 +67,6 @@ class IncidentMember(ExtensibleModel):
         is_pending: Its page has not been published yet, or the topic had no confirmed subscriber.
     """
 
-    key_fields = ("stack", "id")
-
     stack: str
     id: str
     value_id: str
@@ -80,7 +74,7 @@ class IncidentMember(ExtensibleModel):
     is_pending: bool = False
 
 
-class Incident(ExtensibleModel):
+class Incident(LenientModel):
     """A page whose end has not been sent."""
 
     paged_at: Timestamp
@@ -92,7 +86,7 @@ class Incident(ExtensibleModel):
         return later.model_copy(update={"members": list(members.values())})
 
 
-class SentRecord(ExtensibleModel):
+class SentRecord(LenientModel):
     """The alerts about the facts of one stored object.
 
     The fields from `reminders` on concern all stacks of a fleet, so its stacks leave them empty.
@@ -122,11 +116,3 @@ class SentRecord(ExtensibleModel):
     recent_causes: dict[str, Timestamp] = Field(default={})
     notice_times: list[Timestamp] = Field(default=[])
     claimed_at: Timestamp | Literal[""] = ""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _drop_removed_fields(cls, content: Any) -> Any:
-        """As unknown fields, those of earlier releases would be kept for ever."""
-        if not isinstance(content, dict):
-            return content
-        return {name: value for name, value in content.items() if name not in _REMOVED_FIELDS}

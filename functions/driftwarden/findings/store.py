@@ -71,7 +71,7 @@ class StoredRecord(Generic[R]):
             if stored.error:
                 notice = preserve_invalid(self.bucket, self.key, stored.error, self.corrupt_prefix)
                 record = record.add_notices([notice.append("What is still open is alerted again as new.")])
-            record = change(record).keep_unknown_fields(stored.record)
+            record = change(record)
             if record == stored.record and not stored.error:
                 return stored
             if etag := put_if_unchanged(self.bucket, self.key, record.to_json_bytes(), stored.etag):

@@ -97,7 +97,7 @@ def _update_present(previous: TrackedFinding, found: TrackedFinding) -> TrackedF
     if not revisions.id:  # Its revisions went to another key (see `moves.py`).
         revisions = found.revisions
     timeline = replace(found.timeline, ended_before=previous.last_ended_at, count=previous.timeline.count + 1)
-    finding = replace(found, timeline=timeline, revisions=revisions, unknown_fields=previous.unknown_fields)
+    finding = replace(found, timeline=timeline, revisions=revisions)
     if previous.is_open:
         finding = _continue_open(previous, keep_evidence(finding, previous))
     return track_rating(previous, finding)

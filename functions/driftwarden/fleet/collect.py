@@ -137,21 +137,16 @@ def load_fleet_rows(
     """Return the rows of a fleet's stacks, and its previous report. Raises `PublishError` if S3 fails.
 
     A large fleet has no memory for two versions of every row. The previous report therefore omits the rows
-    that are built again, unless they have unknown fields.
+    that are built again.
     """
     previous = reports.load(key, FleetReport)
     results = StoredResults(reports)
     cached = []
     if previous:
         outdated = set(stacks).difference(results.select_current(previous.stacks))
-        cached = [row for row in previous.stacks if row.stack_id not in outdated or _has_unknown_fields(row)]
+        cached = [row for row in previous.stacks if row.stack_id not in outdated]
         previous = previous.model_copy(update={"stacks": cached})
     return results.collect_rows(stacks, cached, now, MAX_BYTES_PER_ACCOUNT), previous
-
-
-def _has_unknown_fields(row: StackRow) -> bool:
-    """Return whether a newer release added fields to the row. The rebuilt row must keep them."""
-    return bool(row.model_extra) or any(f.unknown_fields for f in (*row.findings, *row.suppressed))
 
 
 def load_summaries(reports: ReportBucket) -> dict[str, FleetReport]:

@@ -85,7 +85,7 @@ def refresh_inventory(
         listed_accounts=_list_readable_accounts(listings),
     )
     return InventoryChanges(
-        inventory=inventory.keep_unknown_fields(previous),
+        inventory=inventory,
         discovered=tuple(members.values()),
         new=tuple(sorted(members.keys() - builder.known.keys())),
         unselected=tuple(sorted({member.stack_id for member in previous.members} - current)),

@@ -9,12 +9,12 @@ from typing import Any, Final, Literal, TypeVar
 from pydantic import Field
 
 from driftwarden.core.grouping import group_by
-from driftwarden.core.json_model import Timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.rules.alert_settings import AlertSettingsMixin
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
-from driftwarden.core.versioned import ExtensibleModel, VersionedModel
+from driftwarden.core.versioned import VersionedModel
 from driftwarden.fleet.listing import DENIED_REGION
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.unmanaged.watchlist import UnmanagedResource
@@ -26,7 +26,7 @@ REGION_SEPARATOR: Final = ", region "
 T = TypeVar("T")
 
 
-class FleetMember(ExtensibleModel, StackFieldsMixin):
+class FleetMember(LenientModel, StackFieldsMixin):
     """A stack in a fleet and the location of its state.
 
     Attributes:
@@ -36,8 +36,6 @@ class FleetMember(ExtensibleModel, StackFieldsMixin):
         due_since: When a run first found the scan due that the last run requested or left over, if any.
         appeared_at: About when it was created; "" if it may be older than the fleet's watch of its region.
     """
-
-    key_fields = ("account", "region", "stack", "source")
 
     account: str
     region: str
@@ -59,14 +57,12 @@ class FleetMember(ExtensibleModel, StackFieldsMixin):
         return self.source, self.role_arn, self.state_bucket, self.state_prefix
 
 
-class DiscoveryFailure(ExtensibleModel):
+class DiscoveryFailure(LenientModel):
     """An account, region, bucket or state file that discovery could not use, and the reason.
 
     Attributes:
         stacks: Number of watched stacks that are not scanned because of it.
     """
-
-    key_fields = ("source",)
 
     source: str
     reason: str
@@ -86,7 +82,7 @@ class DiscoveryFailure(ExtensibleModel):
         return self.source.partition(REGION_SEPARATOR)[2]
 
 
-class MemberAccounts(ExtensibleModel):
+class MemberAccounts(LenientModel):
     """The accounts of the organization, identified by their reader role ARNs.
 
     Attributes:
@@ -104,7 +100,7 @@ class MemberAccounts(ExtensibleModel):
         return self.roles.get(parent, [])
 
 
-class CreationSearch(ExtensibleModel):
+class CreationSearch(LenientModel):
     """How far a fleet has searched one account and region for unmanaged resources.
 
     Attributes:
@@ -114,8 +110,6 @@ class CreationSearch(ExtensibleModel):
         gap: A message about what has been undecided for a day, or "".
         omitted: See `Watchlist`.
     """
-
-    key_fields = ("account", "region")
 
     account: str
     region: str

@@ -12,17 +12,18 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import lru_cache
 from itertools import pairwise
-from typing import Annotated, Any, ClassVar, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import Field
 from pydantic_core import from_json
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
-from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model import FindingState
 from driftwarden.reports.document import ToolInfo
 from driftwarden.reports.records import Record
@@ -69,8 +70,6 @@ class FindingRow:
     revertible: bool = True
     request: str = ""
     suppression: str = ""
-    key_fields: ClassVar[tuple[str, ...]] = ("id",)
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     def __post_init__(self) -> None:
         # One cause, such as a tag, gives thousands of findings the same excerpts.
@@ -91,7 +90,7 @@ class FindingRow:
         return f"{self.construct_path or self.logical_id}:{self.path}".removesuffix(":")
 
 
-class StackRow(ExtensibleModel, StackFieldsMixin):
+class StackRow(LenientModel, StackFieldsMixin):
     """The status of one stack. Times are ISO 8601 in UTC, or empty if unknown.
 
     Attributes:
@@ -115,8 +114,6 @@ class StackRow(ExtensibleModel, StackFieldsMixin):
         used_rules: Ids of the rules that matched in the stack.
         etags: Identifies the stored objects that the row was built from; empty if it must not be reused.
     """
-
-    key_fields = ("account", "region", "stack", "source")
 
     account: str
     region: str
@@ -157,19 +154,15 @@ class StackRow(ExtensibleModel, StackFieldsMixin):
         return lines
 
 
-class UnreadableSource(ExtensibleModel):
+class UnreadableSource(LenientModel):
     """An account or bucket that could not be listed, so its stacks are unknown."""
-
-    key_fields = ("source",)
 
     source: str
     reason: str
 
 
-class UnwatchedItem(ExtensibleModel):
+class UnwatchedItem(LenientModel):
     """A stack, state bucket or account that no scan covers."""
-
-    key_fields = ("kind", "account", "name", "region", "source")
 
     kind: Literal["stack", "bucket", "account"]
     account: str
@@ -178,7 +171,7 @@ class UnwatchedItem(ExtensibleModel):
     source: SourceKind = SourceKind.CDKD
 
 
-class FleetTotals(ExtensibleModel):
+class FleetTotals(LenientModel):
     """Totals over all stacks.
 
     `by_level` counts each stack once, at its highest severity, or as `good` if it has no findings. `unowned`

@@ -16,8 +16,8 @@ from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError, GateError, PlanMismatch, UnknownPlan
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.fleet.deployment import find_deployment
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import (
@@ -54,7 +54,7 @@ class GateResources:
     decide: str
 
 
-class RequestSummary(ExtensibleModel):
+class RequestSummary(LenientModel):
     """A request as its run's input has it. `status` is `open`, `decided` or how the run ended."""
 
     plan_id: str

@@ -11,9 +11,10 @@ from typing import Any, Final, Literal, TypeAlias
 from pydantic import Field
 
 from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
-from driftwarden.core.versioned import ExtensibleModel, VersionedModel
+from driftwarden.core.versioned import VersionedModel
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.plan import PlanContent
@@ -136,7 +137,7 @@ class VerificationStatus(StrEnum):
     UNKNOWN = "unknown"
 
 
-class VerifiedResource(ExtensibleModel):
+class VerifiedResource(LenientModel):
     """The post-revert drift status of one approved resource."""
 
     logical_id: str

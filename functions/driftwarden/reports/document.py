@@ -17,25 +17,25 @@ from driftwarden.core.errors import RoleNotAssumed, StateNotFound
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.findings import DriftPolicy, Finding, ResourceResult
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.json_model import Timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import (
     SeverityLevel,
     SourceKind,
 )
 from driftwarden.core.stacks import StackFieldsMixin
-from driftwarden.core.versioned import ExtensibleModel, VersionedModel
+from driftwarden.core.versioned import VersionedModel
 from driftwarden.reports.display import get_identifiers, sort_uncompared
 from driftwarden.reports.records import StoredFinding, StoredOrigin, StoredPolicy, StoredResource
 
 
-class ToolInfo(ExtensibleModel):
+class ToolInfo(LenientModel):
     """The name and version of the tool that generated the report."""
 
     name: Literal["driftwarden"]
     version: str
 
 
-class ScannerInfo(ExtensibleModel):
+class ScannerInfo(LenientModel):
     """The deployment and settings of the scanner, from which the suggested CLI commands are built.
 
     `intervalMinutes` is the longest scheduled time between two full scans; 0 if unknown.
@@ -49,7 +49,7 @@ class ScannerInfo(ExtensibleModel):
     interval_minutes: int = 0
 
 
-class ScanSummary(ExtensibleModel):
+class ScanSummary(LenientModel):
     """Resource counts by outcome.
 
     `checked` counts deleted resources, and those that were fully compared apart from write-only values.
@@ -65,14 +65,14 @@ class ScanSummary(ExtensibleModel):
     masked: int
 
 
-class ScanFailure(ExtensibleModel):
+class ScanFailure(LenientModel):
     """The exception that stopped a scan, with a redacted message."""
 
     error_class: str = Field(alias="class")
     message: str
 
 
-class Notice(ExtensibleModel):
+class Notice(LenientModel):
     """A condition other than drift that is alerted once. `message` is redacted.
 
     A notice about a suppressed finding has a `fingerprint` of the finding and its live value. One about
@@ -80,8 +80,6 @@ class Notice(ExtensibleModel):
     An older release rejects a `kind` that it does not know, so a new condition, such as `stackFailed`, is a
     `subkind` of the closest one.
     """
-
-    key_fields = ("kind", "message")
 
     kind: Literal[
         "corruptObject",

@@ -20,21 +20,14 @@ from driftwarden.core.finding_status import ChangeActor, FindingStatus
 from driftwarden.core.findings import DriftPolicy, Finding, Gap, ResourceResult, Suppression
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import Path, Severity, StateOrigin
-from driftwarden.core.versioned import ExtensibleModel
 
 _ALIASES: Final = {"resource_type": "type"}
-_NOT_STORED: Final = frozenset(
-    {
-        "evidence",
-        "hashed_paths",
-        "lists",
-        "outdated_paths",
-        "unknown_fields",
-        "unknown_paths",
-        "withheld_paths",
-    }
-)
+_NOT_STORED: Final = {
+    Finding: {"evidence"},
+    ResourceResult: {"hashed_paths", "lists", "outdated_paths", "unknown_paths", "withheld_paths"},
+}
 
 
 class _StoredField(NamedTuple):
@@ -45,11 +38,7 @@ class _StoredField(NamedTuple):
 
 
 class Record:
-    """An annotation for a dataclass. Keyword arguments give the stored type of a field where it differs.
-
-    A dataclass with an `unknown_fields` attribute keeps the fields of later releases there. One that is
-    rebuilt for each update also declares `key_fields`, as an `ExtensibleModel` does.
-    """
+    """An annotation for a dataclass. Keyword arguments give the stored type of a field where it differs."""
 
     def __init__(self, **stored_types: Any) -> None:
         self._stored_types = stored_types
@@ -59,16 +48,14 @@ class Record:
         definitions: dict[str, Any] = {
             item.name: (types[item.name], _create_field(item)) for item in _list_fields(cls)
         }
-        model = create_model(cls.__name__, __base__=ExtensibleModel, __doc__=cls.__doc__, **definitions)
+        model = create_model(cls.__name__, __base__=LenientModel, __doc__=cls.__doc__, **definitions)
 
         def load(value: Any, validate: core_schema.ValidatorFunctionWrapHandler) -> Any:
             if isinstance(value, cls):
                 return value
             parsed = validate(value)
             stored = vars(parsed)
-            values = {name: stored[name] for name in parsed.model_fields_set if name in stored}
-            if parsed.model_extra and "unknown_fields" in types:
-                values["unknown_fields"] = parsed.model_extra
+            values = {name: stored[name] for name in parsed.model_fields_set}
             return cls(**values)
 
         serializer = core_schema.plain_serializer_function_ser_schema(dump_record)
@@ -97,7 +84,7 @@ def dump_record(record: Any) -> dict[str, Any]:
             content[key] = value.value
         elif value != default:
             content[key] = _dump_value(value)
-    return content | (getattr(record, "unknown_fields", None) or {})
+    return content
 
 
 def _dump_path(path: Path | str) -> str:
@@ -118,7 +105,7 @@ def _dump_value(value: Any) -> Any:
 def _list_fields(cls: Any) -> list[_StoredField]:
     stored = []
     for item in fields(cls):
-        if item.name in _NOT_STORED:
+        if item.name in _NOT_STORED.get(cls, ()):
             continue
         key = _ALIASES.get(item.name) or to_camel(item.name)
         is_required = item.default is MISSING and item.default_factory is MISSING

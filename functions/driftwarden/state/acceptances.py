@@ -92,7 +92,7 @@ class AcceptanceEntry(ExtensibleModel):
 ResourceEntries: TypeAlias = dict[str, list[AcceptanceEntry]]
 
 
-class AcceptanceDocument(VersionedModel):
+class AcceptanceDocument(VersionedModel, ExtensibleModel):
     """A stack's acceptances by logical id, oldest first."""
 
     schema_version: Literal[2] = 2

@@ -11,13 +11,13 @@ from driftwarden.core.errors import StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.unconfirmed import UnconfirmedRevert
-from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.state.bucket import StateBucket, get_etag
 
 _RETENTION: Final = timedelta(days=7)
 
 
-class UnconfirmedDocument(VersionedModel):
+class UnconfirmedDocument(VersionedModel, ExtensibleModel):
     """A stack's unconfirmed reverts, oldest first."""
 
     schema_version: Literal[1] = 1

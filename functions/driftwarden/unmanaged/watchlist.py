@@ -10,10 +10,9 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import Field
 
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.core.json_model import Timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.unmanaged import MAX_RETRY_TIME
-from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.findings.edits import Writer
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.store import StoredRecord, locate_record
@@ -49,7 +48,7 @@ _TYPE_ALIASES: Final = {
 _MAX_NAME_LENGTH: Final = 80
 
 
-class UnmanagedResource(ExtensibleModel):
+class UnmanagedResource(LenientModel):
     """A resource that no stack has.
 
     Attributes:
@@ -58,8 +57,6 @@ class UnmanagedResource(ExtensibleModel):
         former_stack: The name of the stack that left it behind, or "".
         is_rated: Whether a scan has read it.
     """
-
-    key_fields = ("type", "physical_id")
 
     type: str
     physical_id: str

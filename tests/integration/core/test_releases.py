@@ -1,4 +1,4 @@
-"""This release reads the objects of all since 0.5.0. See also `test_upgrades.py` in `findings` and `gate`."""
+"""This release reads the objects of all since 0.6.0. See also `test_upgrades.py` in `findings` and `gate`."""
 
 from __future__ import annotations
 
@@ -81,16 +81,17 @@ UNRELEASED: tuple[type[VersionedModel], ...] = (Watchlist, ChangeBatch, DigestSt
 
 
 def check_compatibility(model: type[VersionedModel], content: dict[str, Any]) -> None:
-    """Check that an object keeps an unknown field, and that a newer version of it is refused."""
+    """Check that an object with an unknown field is read, and that a newer version of it is refused."""
     extended = model.parse(json.dumps(content | {UNKNOWN_FIELD: 1}).encode())
-    assert json.loads(extended.to_json_bytes())[UNKNOWN_FIELD] == 1
+    is_written_by_command = model in (AcceptanceDocument, UnconfirmedDocument)
+    assert (UNKNOWN_FIELD in json.loads(extended.to_json_bytes())) is is_written_by_command
     with pytest.raises(InvalidObjectError, match="newer version"):
         model.parse(json.dumps(content | {"schemaVersion": 99}).encode())
 
 
 def test_every_stored_object_is_listed() -> None:
     declared = re.findall(
-        r"^class (\w+)\((?:VersionedModel|FactRecord)\)", "\n".join(SOURCES.values()), re.MULTILINE
+        r"^class (\w+)\((?:VersionedModel|FactRecord)\b", "\n".join(SOURCES.values()), re.MULTILINE
     )
     listed = {base.__name__ for model in (*MODELS.values(), *UNRELEASED) for base in model.__mro__}
     assert set(declared) - listed == set()
@@ -103,19 +104,13 @@ def test_unreleased_object_is_read_unless_its_version_is_newer(model: type[Versi
 
 
 @pytest.mark.parametrize(("key", "step"), [(INVENTORY, "discover"), (FLEET_REPORT, "summarize")])
-def test_fleet_keeps_unknown_fields_and_newer_objects(fleet: FleetHarness, key: str, step: str) -> None:
-    def put(body: bytes) -> bytes:
-        fleet.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
-        return body
-
+def test_fleet_never_replaces_a_newer_object(fleet: FleetHarness, key: str, step: str) -> None:
     fleet.deploy(ACCOUNTS[0], "Shop")
     fleet.run_step("discover")
     fleet.run_step("summarize")
     record_objects("fleet", {k: v for k, v in read_bucket(fleet.harness).items() if k.startswith("fleets/")})
-    extended = put(add_unknown_fields(MODELS[key].parse(fleet.harness.body(key).encode())).to_json_bytes())
-    fleet.run_step(step)
-    assert fleet.harness.body(key).count(UNKNOWN_FIELD) == extended.decode().count(UNKNOWN_FIELD) > 1
-    newer = put(b'{"schemaVersion": 99}')
+    newer = b'{"schemaVersion": 99}'
+    fleet.harness.s3.put_object(Bucket="reports", Key=key, Body=newer)
     with pytest.raises(UnsupportedVersion, match=f"{key} was written by a newer version"):
         fleet.run_step(step)
     assert fleet.harness.body(key).encode() == newer
@@ -146,7 +141,7 @@ def test_fleet_stores_the_accounts_of_its_organization(organization: Organizatio
     assert OrganizationAccounts.parse(body).accounts == [FIRST, SECOND]
 
 
-def test_account_record_keeps_unknown_fields(account: MemberAccount) -> None:
+def test_account_record_with_an_unknown_field_is_used(account: MemberAccount) -> None:
     harness = account.harness
     account.scan_all()
     (key,) = (key for key in harness.stored() if key.startswith("accounts/"))
@@ -155,7 +150,7 @@ def test_account_record_keeps_unknown_fields(account: MemberAccount) -> None:
         Bucket="reports", Key=key, Body=json.dumps(harness.report(key) | {UNKNOWN_FIELD: 1})
     )
     account.role_denied = False
-    assert (len(account.scan_all()), harness.report(key)[UNKNOWN_FIELD]) == (1, 1)
+    assert [alert["change"] for alert in account.scan_all()] == ["resolved"]
 
 
 @pytest.mark.parametrize("release", RELEASES)

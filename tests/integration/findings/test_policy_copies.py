@@ -82,11 +82,9 @@ def test_acceptance_ends_although_another_copy_still_differs(account: SharedPoli
 
 
 @pytest.mark.parametrize("is_accepted", [False, True])
-def test_finding_of_a_release_without_targets_is_not_announced_again(
-    account: SharedPolicy, is_accepted: bool
-) -> None:
-    with pytest.MonkeyPatch.context() as earlier_release:
-        earlier_release.setattr("driftwarden.scan.resource.scanner.merge_copies", lambda result, _: result)
+def test_finding_without_a_target_is_not_announced_again(account: SharedPolicy, is_accepted: bool) -> None:
+    with pytest.MonkeyPatch.context() as single_target:
+        single_target.setattr("driftwarden.scan.resource.scanner.merge_copies", lambda result, _: result)
         alerts = account.edit("returns", action="sqs:*")
         assert list_targets(alerts) == ["PolicyDocument.Statement"]
         if is_accepted:

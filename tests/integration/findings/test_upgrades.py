@@ -6,11 +6,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.history import FindingHistory
-from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
-from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
+from driftwarden.version import __version__
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.acceptances import drift
 from tests.support.memory.watched_stack import (
@@ -68,9 +66,16 @@ def update(stack: WatchedStack, key: str, **fields: Any) -> bytes:
     return stack.objects[key]
 
 
-@pytest.mark.parametrize("key", [HISTORY, LATEST])
-def test_older_object_is_preserved_and_called_outdated(stack: WatchedStack, key: str) -> None:
-    body = update(stack, key, schemaVersion=2)
+@pytest.mark.parametrize(
+    ("key", "fields"),
+    [
+        (HISTORY, {"schemaVersion": 2}),
+        (HISTORY, {"coverageRelease": "0.5.0"}),
+        (LATEST, {"schemaVersion": 2}),
+    ],
+)
+def test_older_object_is_preserved_and_called_outdated(stack: WatchedStack, key: str, fields: Any) -> None:
+    body = update(stack, key, **fields)
     (alert,) = stack.scan() + stack.scan()
     (notice,) = alert["notices"]
     assert (notice["kind"], alert["severity"]) == ("outdatedObject", "low")
@@ -112,36 +117,29 @@ def edit_and_accept(stack: WatchedStack) -> WatchedStack:
 
 
 @pytest.mark.parametrize("create", SOURCES)
-def test_unknown_fields_survive_at_any_depth(
+def test_acceptances_keep_unknown_fields_at_any_depth(
     create: type[WatchedStack], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack = edit_and_accept(create(monkeypatch))
-    (acceptances,) = (key for key in stack.objects if "acceptances/" in key)
-    models: dict[str, type[VersionedModel]] = {
-        stack.get_key(HISTORY): FindingHistory,
-        stack.get_key(SNAPSHOT): StackSnapshot,
-        stack.get_key(INDEX): ResourceIndex,
-        acceptances: AcceptanceDocument,
-    }
-    before = {k: add_unknown_fields(m.parse(stack.objects[k])).to_json_bytes() for k, m in models.items()}
-    stack.objects |= before
+    (key,) = (key for key in stack.objects if "acceptances/" in key)
+    stack.objects[key] = add_unknown_fields(AcceptanceDocument.parse(stack.objects[key])).to_json_bytes()
     assert stack.scan() == []
-    stack.live |= {"Ssh": 2, "Proxy": 1}
+    stack.live["Proxy"] = 1
     stack.accept("Proxy")
-    stack.deploy()
-    (alert,) = stack.scan()
-    assert "corrupt" not in json.dumps(alert)
-    for key, body in before.items():
-        assert stack.objects[key].decode().count(UNKNOWN_FIELD) == body.decode().count(UNKNOWN_FIELD), key
+    assert stack.objects[key].decode().count(UNKNOWN_FIELD) == 1 + len(ACCEPTED)
 
 
-def test_lease_that_is_taken_over_keeps_unknown_fields(stack: WatchedStack) -> None:
+@pytest.mark.parametrize("release", sorted({*RELEASES, __version__}))
+def test_finding_in_the_lease_of_any_release_keeps_its_age(stack: WatchedStack, release: str) -> None:
     stack.live["Ssh"] = 1
     stack.scan(fault="PutObject findings/")
     record_objects("lease", {LEASE: stack.objects[LEASE]})
-    update(stack, LEASE, **{UNKNOWN_FIELD: 1})
-    stack.scan(fault="PutObject findings/")
-    assert UNKNOWN_FIELD in json.loads(stack.objects[LEASE])
+    stack.objects |= load_objects(release, "lease")
+    (unsaved,) = json.loads(stack.objects[LEASE])["unsaved"]["findings"]
+    stack.wait(1)
+    stack.scan()
+    (finding,) = json.loads(stack.objects[HISTORY])["findings"]
+    assert finding["firstSeen"] == unsaved["firstSeen"]
 
 
 @pytest.mark.parametrize("create", SOURCES)

@@ -8,7 +8,6 @@ import pytest
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
-from driftwarden.findings.sent import SentRecord
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.shops import PUBLIC, RULE, Shops, fleet, new_fleet, reject_topic
 
@@ -101,8 +100,3 @@ def test_first_channel_gets_what_nobody_has_received(fleet: Shops, monkeypatch: 
     assert fleet.run() == []
     fleet.account.empty_topics = {"alerts"}
     assert list_titles(fleet.run() + fleet.run()) == ["MEDIUM [drift]"]
-
-
-def test_retry_lists_of_an_earlier_release_are_dropped() -> None:
-    sent = SentRecord.model_validate({"chatRetries": ["{}"], "chatOnly": ["a"], "later": 1})
-    assert sent.to_dict() == {"later": 1}

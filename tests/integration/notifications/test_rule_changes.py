@@ -212,8 +212,8 @@ def test_histories_replace_a_missing_record(
 
 
 def test_upgrade_announces_only_what_the_last_release_had_not_seen(stack: WatchedStack) -> None:
-    stored = json.loads(load_objects("0.5.0", "cdkd")[HISTORY])
-    # The digest is the one that 0.5.0 stores for IGNORE_GROUP.
+    stored = json.loads(load_objects("0.6.0", "cdkd")[HISTORY])
+    # The digest is the one that 0.6.0 stores for IGNORE_GROUP.
     stored |= {"findings": [], "rules": {"207188037c0739fc460f4457f7d67a47": "ignore changes"}}
     stack.objects |= {HISTORY: json.dumps(stored).encode(), IGNORE_FILE: IGNORE_GROUP + TAG_RULE}
     del stack.objects[RECORD]
@@ -226,13 +226,13 @@ def test_corrupt_record_is_reported_with_the_change(stacks: WatchedStack) -> Non
     assert [notice["kind"] for notice in alert["notices"]] == ["corruptObject", "rulesChanged"]
 
 
-def test_record_of_a_later_release_is_kept(stacks: WatchedStack) -> None:
+def test_record_of_a_later_release_is_used_unless_its_version_is_newer(stacks: WatchedStack) -> None:
     extended = json.dumps(json.loads(stacks.objects[RECORD]) | {UNKNOWN_FIELD: 1}).encode()
     stacks.objects |= {RECORD: b'{"schemaVersion": 99}', IGNORE_FILE: IGNORE_GROUP}
     assert (stacks.scan(), stacks.objects[RECORD]) == ([], b'{"schemaVersion": 99}')
     assert "newer version" in stacks.response["problems"][0]
     stacks.objects[RECORD] = extended
-    assert (scan_all(stacks), json.loads(stacks.objects[RECORD])[UNKNOWN_FIELD]) == (NEW_RULE, 1)
+    assert scan_all(stacks) == NEW_RULE
 
 
 def test_value_of_a_rule_is_masked_but_its_change_is_announced(stacks: WatchedStack) -> None:

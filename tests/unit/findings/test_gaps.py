@@ -7,7 +7,6 @@ import pytest
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import NotComparedCause
 from tests.support.findings.timelines import ScanTimeline, make_unread
-from tests.support.notifications.builders import change_finding
 from tests.support.reports.builders import ScannedResource
 
 
@@ -39,14 +38,6 @@ def test_gap_during_a_deploy_is_news_only_if_it_lasts(
     timeline.scan(deny("Tags"))
     assert not timeline.scan(deny("Tags", "Policy"), during_deployment="updating").is_alert_due
     assert timeline.scan(deny(*after)).is_alert_due is is_news
-
-
-def test_upgrade_does_not_repeat_a_known_gap(timeline: ScanTimeline) -> None:
-    timeline.scan(deny("Tags"))
-    findings = [change_finding(finding, gaps=()) for finding in timeline.history.findings]
-    timeline.history = timeline.history.model_copy(update={"findings": findings})
-    assert not timeline.scan(deny("Tags")).is_alert_due
-    assert timeline.scan(deny("Tags", "Policy")).is_alert_due
 
 
 def test_partial_read_of_every_resource_is_not_lost_watch(timeline: ScanTimeline) -> None:

@@ -239,8 +239,7 @@ GAP = make_finding(HIGH, logical_id=COVERAGE_GAP_ID, type="")
         "retry": (make_history(), {"state": FAILURE, **DEPLOYING}, 0),
         "no state": (make_history(), {"state": None}, 0),
         "parent": (make_history(), {"state": replace(FAILURE, failed_stack="Parent")}, 0),
-        "announced as incomplete": (make_history(GAP, revision="1"), {"state": FAILURE}, 0),
-        "earlier gap": (make_history(GAP, revision="0"), {"state": FAILURE}, 1),
+        "open gap": (make_history(GAP, revision="1"), {"state": FAILURE}, 1),
     },
 )
 def test_failed_stack(before: FindingHistory, fields: Any, count: int) -> None:

@@ -161,7 +161,7 @@ DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "open without its incident": ([OPEN], NONE, RUN, "page old"),
     "problem without its incident": ([replace(OPEN, stack=None)], NONE, RUN, "page old cause"),
     "incidents are unreadable": ([OPEN], NONE, replace(RUN, loaded_stacks=()), ""),
-    "paged by release 0.5.0": ([replace(OPEN, alert_record=make_sent(at=ago(days=30)))], NONE, RUN, ""),
+    "paged without an incident": ([replace(OPEN, alert_record=make_sent(at=ago(days=30)))], NONE, RUN, ""),
     "over": ([OVER], make_incident(A), EVENT, "1 ended"),
     "other stacks were not read": ([OVER], make_incident(A, B), EVENT, "1 ended"),
     "no longer watched": ([], make_incident(A, B), RUN, "2 ended"),

@@ -4,11 +4,11 @@ from typing import Any
 
 from pydantic import Field, model_validator
 
+from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SeverityLevel
-from driftwarden.core.versioned import ExtensibleModel
 
 
-class AlertSettings(ExtensibleModel):
+class AlertSettings(LenientModel):
     """Which changes alert.
 
     Attributes:
@@ -20,7 +20,7 @@ class AlertSettings(ExtensibleModel):
     digest_below: SeverityLevel = SeverityLevel.LOW
 
 
-class AlertSettingsMixin(ExtensibleModel):
+class AlertSettingsMixin(LenientModel):
     """A stored object with a copy of the settings."""
 
     alert_settings: AlertSettings = Field(default_factory=AlertSettings)

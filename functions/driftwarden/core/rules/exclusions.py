@@ -4,17 +4,15 @@ from collections.abc import Iterable
 from datetime import date, datetime
 from fnmatch import fnmatchcase
 
+from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import StackId
-from driftwarden.core.versioned import ExtensibleModel
 
 
-class Exclusion(ExtensibleModel):
+class Exclusion(LenientModel):
     """An `[[exclude]]` table. `stack`, `account` and `region` are glob patterns.
 
     `expires` is the last day on which it applies (ISO 8601, UTC), or "".
     """
-
-    key_fields = ("stack", "account", "region")
 
     stack: str
     account: str = "*"

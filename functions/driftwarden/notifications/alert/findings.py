@@ -111,15 +111,13 @@ def _build_reported_details(finding: Finding, stored: StoredReport) -> dict[str,
 
 
 def _shorten_record(record: T) -> T:
-    """Escape and cut the texts of a dataclass, and drop the fields of later releases."""
+    """Escape and cut the texts of a dataclass."""
     if not is_dataclass(record) or isinstance(record, type):
         return record
     changes: dict[str, Any] = {}
     for field in fields(record):
         value = getattr(record, field.name)
-        if field.name == "unknown_fields":
-            changes[field.name] = None
-        elif type(value) is str:
+        if type(value) is str:
             changes[field.name] = shorten(value, MAX_TEXT_LENGTH)
         else:
             changes[field.name] = _shorten_record(value)

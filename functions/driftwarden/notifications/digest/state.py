@@ -12,8 +12,8 @@ from uuid import uuid4
 from pydantic import AfterValidator, Field
 
 from driftwarden.core.errors import PublishError
-from driftwarden.core.json_model import Timestamp
-from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.core.json_model import LenientModel, Timestamp
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -25,7 +25,7 @@ _WEEK: Final = timedelta(days=7)
 _Day = Annotated[str, AfterValidator(lambda text: date.fromisoformat(text).isoformat())]
 
 
-class RecipientRecord(ExtensibleModel):
+class RecipientRecord(LenientModel):
     """The deliveries to one topic, or to chat.
 
     Attributes:

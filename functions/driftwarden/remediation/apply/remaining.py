@@ -7,11 +7,11 @@ from collections.abc import Iterable
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import format_excerpt_pair, shorten
+from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import ABSENT, SeverityLevel
-from driftwarden.core.versioned import ExtensibleModel
 
 
-class RemainingDrift(ExtensibleModel):
+class RemainingDrift(LenientModel):
     """A finding that is still open. `path` is empty for a deleted resource; `live` is a redacted excerpt."""
 
     logical_id: str

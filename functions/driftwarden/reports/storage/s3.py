@@ -156,13 +156,13 @@ class ReportBucket:
             raise self.build_error("DeleteObject", key, error) from error
 
     def rewrite(self, key: str, document: VersionedModel) -> None:
-        """Replace an object that has one writer at a time, keeping its unknown fields.
+        """Replace an object that has one writer at a time, unless a newer release wrote it.
 
         Raises:
             PublishError: A request failed, or the stored object has a newer version.
         """
-        previous = self.load(key, type(document))
-        self.put(key, document.keep_unknown_fields(previous).to_json_bytes())
+        self.load(key, type(document))  # Raises for a newer version.
+        self.put(key, document.to_json_bytes())
 
     def build_error(self, operation: str, key: str, error: BotoCoreError | ClientError) -> PublishError:
         """Wrap an S3 error in a `PublishError` that names the object and what to check."""

@@ -15,10 +15,9 @@ from typing import Any, Final
 from pydantic import Field
 
 from driftwarden.core.formatting.timestamps import Window, shift_timestamp, subtract_windows
-from driftwarden.core.json_model import Timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.findings.model import EVENT_HISTORY_LAG
 from driftwarden.scan.cloudtrail.attribution.operations import (
     EC2,
@@ -43,7 +42,7 @@ _ID_GROUPS: Final = 64
 """Ids share marks, so that a region's marks stay few and hold no request value."""
 
 
-class RegionMarks(ExtensibleModel):
+class RegionMarks(LenientModel):
     """What the event history of one account and region has shown. It has no request parameters.
 
     Attributes:
@@ -56,8 +55,6 @@ class RegionMarks(ExtensibleModel):
         writes: A few windows that contain all writes of that time, by `eventSource`.
         creations: The parts of the last window in which resources were created, if the fleet reports them.
     """
-
-    key_fields = ("account", "region")
 
     account: str
     region: str

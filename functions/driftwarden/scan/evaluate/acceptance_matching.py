@@ -108,8 +108,8 @@ class AcceptanceMatcher:
     def _suppress_copy(self, difference: Difference, finding: Finding) -> Suppression | None:
         """Match the copy of a policy that one of its targets has, such as `role/web`.
 
-        The target is removed from all paths, so that the usual rules apply. An acceptance of release 0.5.0
-        has no target, and covers any copy.
+        The target is removed from all paths, so that the usual rules apply. An acceptance from when the
+        policy had only one target names none, and covers any copy.
         """
         targets = (NO_TARGET, get_target(finding.path))
         own = [

@@ -57,7 +57,7 @@ def find_target(result: ResourceScanResult, path: Path) -> str:
         return NO_TARGET
     printed = get_target(path)
     if not printed:
-        # Release 0.5.0 reported only the copy in `result.live`.
+        # The policy had only one target when the finding opened.
         return next(iter(_list_equal_copies(result)), NO_TARGET)
     for target in result.copies:
         if get_target(result.mask_path(Difference(path=(DOCUMENT,), target=target))) == printed:

@@ -10,8 +10,8 @@ from pydantic import Field
 
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.json_model import Timestamp
-from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.core.json_model import LenientModel, Timestamp
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.secrets.hashes import HASH_PATTERN
 
 MAX_SECRET_HASHES: Final = 500
@@ -25,7 +25,7 @@ SecretHashList: TypeAlias = Annotated[
 ]
 
 
-class DeployStamp(ExtensibleModel):
+class DeployStamp(LenientModel):
     """Identifies the last deploy of a resource. A scan compares two stamps to see whether there was another.
 
     Attributes:
@@ -77,7 +77,7 @@ class DeploymentSnapshot(DeployStamp):
     ended_acceptances: tuple[str, ...] = ()
 
 
-class OpenFinding(ExtensibleModel):
+class OpenFinding(LenientModel):
     """A difference that a scan reported.
 
     Attributes:
@@ -85,23 +85,19 @@ class OpenFinding(ExtensibleModel):
         expected: The expected value if it is a scalar and no secret, otherwise None.
     """
 
-    key_fields = ("path",)
-
     path: StoredPath
     digests: tuple[str, ...]
     expected: Any = None
 
 
-class AdoptedValue(ExtensibleModel):
+class AdoptedValue(LenientModel):
     """An undeclared value or child that existed when a release first read it (see `new_reads.py`)."""
-
-    key_fields = ("path",)
 
     path: StoredPath
     hash: str
 
 
-class StackOperation(ExtensibleModel):
+class StackOperation(LenientModel):
     """When a CloudFormation deployment ran, and the ARN of its service role, if any."""
 
     start: Timestamp
@@ -109,7 +105,7 @@ class StackOperation(ExtensibleModel):
     role: str = ""
 
 
-class SideEffects(ExtensibleModel):
+class SideEffects(LenientModel):
     """Changes that count as side effects of `operations` while event history shows no other writer.
 
     `since` is the start of the last scan that did not show them, and `seen_at` the first scan that did.
@@ -121,7 +117,7 @@ class SideEffects(ExtensibleModel):
     changes: tuple[OpenFinding, ...] = ()
 
 
-class UnresolvedSnapshot(ExtensibleModel):
+class UnresolvedSnapshot(LenientModel):
     """The live value at a path whose declared value is unknown, or can become unknown.
 
     Attributes:
@@ -129,6 +125,7 @@ class UnresolvedSnapshot(ExtensibleModel):
         last_seen: Hash of the value in the last scan.
         declaration: Digest of the template at that path, when the expected value was last live.
         deployed_at: Always empty. The command of release 0.6.0 rejects an entry without this field.
+        revision: Only release 0.6.0 set it. `complete_stamp` copies it to the `DeployStamp`.
         follows_update: A deploy has updated the resource since the value was last read.
         is_unverified: A deploy since the expected value was last live may have replaced it.
         read_format: The sum of the format numbers that applied to the property in the last scan.
@@ -139,12 +136,13 @@ class UnresolvedSnapshot(ExtensibleModel):
     since: str
     declaration: str
     deployed_at: str = ""
+    revision: str = ""
     follows_update: bool = False
     is_unverified: bool = False
     read_format: int = 0
 
 
-class ForeignPolicySnapshot(ExtensibleModel):
+class ForeignPolicySnapshot(LenientModel):
     """A policy that the resource's stack does not declare.
 
     Attributes:
@@ -156,10 +154,8 @@ class ForeignPolicySnapshot(ExtensibleModel):
     revision: str = ""
 
 
-class RecordedOrigin(ExtensibleModel):
+class RecordedOrigin(LenientModel):
     """Why the scan at the time `at` adopted a changed value, or reported it although there was a deploy."""
-
-    key_fields = ("path",)
 
     path: StoredPath
     is_adopted: bool
@@ -167,17 +163,15 @@ class RecordedOrigin(ExtensibleModel):
     at: Timestamp
 
 
-class FailureValue(ExtensibleModel):
+class FailureValue(LenientModel):
     """A difference in a failed stack: the hash of its live value, and the name of its `DeployEvidence`."""
-
-    key_fields = ("path", "hash")
 
     path: tuple[str | int, ...]
     hash: str
     evidence: str
 
 
-class FailureSnapshot(ExtensibleModel):
+class FailureSnapshot(LenientModel):
     """What the scans of a resource have seen since a deploy failed (see `failed_stacks.py`).
 
     Attributes:
@@ -193,12 +187,12 @@ class FailureSnapshot(ExtensibleModel):
     last_deployed: "ResourceSnapshot | None" = None
 
 
-class ResourceSnapshot(ExtensibleModel):
+class ResourceSnapshot(LenientModel):
     """The expected values of one resource. Secrets are stored as HMACs.
 
     Attributes:
         captured_at: When the resource was first read (ISO 8601, UTC).
-        values: Always empty. The command of release 0.5.0 rejects a snapshot without this field.
+        values: Always empty. The command of release 0.6.0 rejects a snapshot without this field.
         unresolved: The hashes of hidden values (see `hidden_changes.py`), by the digest of their path.
         foreign_policies: The hashes of other stacks' policies (see `hidden_policies.py`), keyed the same way.
         stack_tags: The (property, key) of each stack tag that the resource has had.
@@ -232,7 +226,7 @@ class ResourceSnapshot(ExtensibleModel):
     key_id: str = ""
 
 
-class DepartedResource(ExtensibleModel):
+class DepartedResource(LenientModel):
     """The snapshot of a resource that has left the stack, kept for the stack that takes it over."""
 
     logical_id: str
@@ -240,7 +234,7 @@ class DepartedResource(ExtensibleModel):
     snapshot: ResourceSnapshot
 
 
-class InheritedKey(ExtensibleModel):
+class InheritedKey(LenientModel):
     """The key and the `secrets` of the stack from which a resource came. `stack` is its qualified name."""
 
     stack: str
@@ -278,7 +272,7 @@ class StackSnapshot(VersionedModel):
 
     def to_json_bytes(self) -> bytes:
         """Serialize to compact UTF-8 JSON with a checksum."""
-        content = json.loads(dumps(self.model_dump(by_alias=True, mode="json", exclude={"checksum"})))
+        content = json.loads(dumps(self.model_dump(by_alias=True, mode="json")))
         return dumps({**content, "checksum": _compute_checksum(content)})
 
     @classmethod
@@ -287,18 +281,17 @@ class StackSnapshot(VersionedModel):
         snapshot = super().parse(body)
         content = json.loads(body)
         checksum = content.pop("checksum", None)
-        if not any(checksum == _compute_checksum(form) for form in cls._iter_checked_forms(content)):
+        if not any(checksum == _compute_checksum(form) for form in snapshot._iter_checked_forms(content)):
             raise InvalidObjectError(body)
         return snapshot
 
-    @classmethod
-    def _iter_checked_forms(cls, content: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    def _iter_checked_forms(self, content: dict[str, Any]) -> Iterator[dict[str, Any]]:
         """Yield the content, and then without unknown fields: at any depth, and only at the top level.
 
         An added field is no damage, even if its writer did not update the checksum.
         """
         yield content
-        known = cls.model_validate(content, extra="ignore").to_dict()
+        known = self.to_dict()
         yield known
         yield {name: value for name, value in content.items() if name in known}
 

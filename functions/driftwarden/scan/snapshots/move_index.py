@@ -12,9 +12,9 @@ from pydantic import Field
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.core.json_model import Timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import StackId, StackRef
-from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.keys import build_move_index_key
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -26,7 +26,7 @@ RENEWAL_INTERVAL: Final = timedelta(days=30)
 _MAX_ATTEMPTS: Final = 5
 
 
-class IndexedStack(ExtensibleModel):
+class IndexedStack(LenientModel):
     """The digests of the resources that a stack has or recently had, separated by spaces."""
 
     updated_at: Timestamp

@@ -170,7 +170,7 @@ class SnapshotStore:
             resources=_merge_resources(stored, diffs, state),
             inherited_keys=loaded.inherited_keys,
         )
-        next_snapshot = self._moves.record_departures(next_snapshot).keep_unknown_fields(self._objects.loaded)
+        next_snapshot = self._moves.record_departures(next_snapshot)
         ends = self._moves.review_ends(checker.ends, findings, self._list_fleet_stacks)
         return _Comparison([diff.result for diff in diffs], ends, next_snapshot)
 

@@ -37,7 +37,7 @@ def complete_stamp(
     """Add the fields that release 0.6.0 did not store. It kept the revision with each hidden value."""
     if deployment.revision:
         return deployment
-    stored = (getattr(entry, "revision", "") for entry in snapshot.unresolved.values())
+    stored = (entry.revision for entry in snapshot.unresolved.values())
     revision = next(filter(None, stored), "") or build_stamp(record, origin).revision
     return deployment.model_copy(
         update={"revision": revision, "declared_fields": count_declared_fields(record)}

@@ -15,8 +15,9 @@ import orjson
 from pydantic import Field
 
 from driftwarden.core.answer import Answer
+from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import StackRef
-from driftwarden.core.versioned import ExtensibleModel, VersionedModel
+from driftwarden.core.versioned import VersionedModel
 from driftwarden.state.ownership.declarations import (
     NOT_LOADED,
     ResourceRow,
@@ -42,7 +43,7 @@ class _Header(VersionedModel):
     requested_types: list[str]
 
 
-class _StoredStack(ExtensibleModel):
+class _StoredStack(LenientModel):
     """Each further line. See `StackDeclarations`."""
 
     key: str
@@ -54,40 +55,31 @@ class _StoredStack(ExtensibleModel):
     undeployed: dict[str, str] = Field(default={})
 
 
-class IndexCodec:
-    """Parses and serializes one object. It remembers the fields of later releases, and writes them back."""
-
-    def __init__(self) -> None:
-        self._unknown_header_fields: dict[str, Any] = {}
-        self._unknown_fields_by_stack: dict[str, dict[str, Any]] = {}
-
-    def parse(self, body: bytes) -> IndexContent:
-        """Return the content, without the stacks if another release wrote them."""
-        lines = BytesIO(body)
-        header = _Header.parse(lines.readline())
-        self._unknown_header_fields = header.model_extra or {}
-        content = IndexContent(requested_types=set(header.requested_types))
-        if header.release != __version__:
-            return content
-
-        for line in lines:
-            stack = _StoredStack.model_validate_json(line)
-            if stack.model_extra:
-                self._unknown_fields_by_stack[stack.key] = stack.model_extra
-            content.stacks[stack.key] = _to_declarations(stack)
+def parse_index(body: bytes) -> IndexContent:
+    """Return the content, without the stacks if another release wrote them."""
+    lines = BytesIO(body)
+    header = _Header.parse(lines.readline())
+    content = IndexContent(requested_types=set(header.requested_types))
+    if header.release != __version__:
         return content
 
-    def serialize(self, content: IndexContent) -> bytes:
-        """Return the body of the object."""
-        stream = BytesIO()
-        header = _Header(release=__version__, requested_types=sorted(content.requested_types))
-        stream.write(orjson.dumps(header.model_dump(by_alias=True) | self._unknown_header_fields))
-        for key, stack in sorted(content.stacks.items()):
-            line = _build_line(key, stack, content.requested_types)
-            # A stack whose name is not valid Unicode is left out, and loaded again by each process.
-            with suppress(orjson.JSONEncodeError):
-                stream.write(b"\n" + orjson.dumps(line | self._unknown_fields_by_stack.get(key, {})))
-        return stream.getvalue()
+    for line in lines:
+        stack = _StoredStack.model_validate_json(line)
+        content.stacks[stack.key] = _to_declarations(stack)
+    return content
+
+
+def serialize_index(content: IndexContent) -> bytes:
+    """Return the body of the object."""
+    stream = BytesIO()
+    header = _Header(release=__version__, requested_types=sorted(content.requested_types))
+    stream.write(orjson.dumps(header.model_dump(by_alias=True)))
+    for key, stack in sorted(content.stacks.items()):
+        line = _build_line(key, stack, content.requested_types)
+        # A stack whose name is not valid Unicode is left out, and loaded again by each process.
+        with suppress(orjson.JSONEncodeError):
+            stream.write(b"\n" + orjson.dumps(line))
+    return stream.getvalue()
 
 
 def _to_declarations(stack: _StoredStack) -> StackDeclarations:

@@ -9,7 +9,7 @@ A command that only reports does.
 import hashlib
 import logging
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
@@ -19,10 +19,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.state.bucket import StateBucket, get_etag
-from driftwarden.state.ownership.index_format import (
-    IndexCodec,
-    IndexContent,
-)
+from driftwarden.state.ownership.index_format import IndexContent, parse_index, serialize_index
 
 log = logging.getLogger(__name__)
 
@@ -40,7 +37,6 @@ class _StoredIndex:
 
     etag: str | None = None
     is_newer: bool = False
-    codec: IndexCodec = field(default_factory=IndexCodec)
 
 
 class IndexStorage:
@@ -73,7 +69,7 @@ class IndexStorage:
             index = _StoredIndex(get_etag(stored))
             self._stored[location] = index
             if stored:
-                return index.codec.parse(stored.body)
+                return parse_index(stored.body)
             return IndexContent()
         except InvalidObjectError as error:
             index.is_newer = error.is_newer
@@ -95,7 +91,7 @@ class IndexStorage:
             index = self._stored.setdefault(location, _StoredIndex())
             if index.is_newer:
                 return
-            body = index.codec.serialize(content)
+            body = serialize_index(content)
             try:
                 index.etag = self._bucket.put(key, body, etag=index.etag)
             except StateConflict:

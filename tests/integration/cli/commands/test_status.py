@@ -164,7 +164,7 @@ def test_counts_unwatched_stacks_and_says_where_it_could_not_look(stack: Watched
 
 
 def test_reads_the_bucket_of_the_oldest_supported_release(stack: WatchedStack) -> None:
-    stack.objects = load_objects("0.5.0", "cdkd")
+    stack.objects = load_objects("0.6.0", "cdkd")
     statuses = list_rows("--all")
     assert (statuses.count("open"), statuses.count("accepted")) == (3, 2)
 

@@ -16,10 +16,11 @@ from typing import Final, Literal
 
 from pydantic import Field
 
+from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import ResourceState, SourceKind, StackId, StackState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.stacks import StackFieldsMixin
-from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_corrupt_prefix, build_resource_index_key
@@ -40,13 +41,11 @@ HashedName = frozenset[str]
 """Hashes that must all occur in an event for it to match."""
 
 
-class IndexedResource(ExtensibleModel):
+class IndexedResource(LenientModel):
     """A resource's event source, event region and alternative names, each a list of hashed parts.
 
     `parent_names` are those of the `names` that other resources can share.
     """
-
-    key_fields = ("logical_id",)
 
     logical_id: str
     source: str
@@ -101,7 +100,7 @@ def save_resource_index(bucket: ReportBucket, index: ResourceIndex) -> list[Noti
     notices = []
     try:
         if stored is not None:
-            index = index.keep_unknown_fields(_parse_index(stored, index.stack_id))
+            _parse_index(stored, index.stack_id)
     except InvalidObjectError as error:
         if error.is_newer:
             message = f"s3://{bucket.name}/{key} {error}. Until then, change events start no scans."

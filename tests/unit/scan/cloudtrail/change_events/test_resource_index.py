@@ -38,7 +38,7 @@ def test_parse(body: bytes, is_valid: bool) -> None:
         "missing": (None, True, 0),
         "unchanged": (dump(), False, 0),
         "changed": (dump(scanner="arn:old"), True, 0),
-        "with a later release's field": (dump().replace(b"\n}", b',\n  "later": 1\n}'), False, 0),
+        "with a later release's field": (dump().replace(b"\n}", b',\n  "later": 1\n}'), True, 0),
         "corrupt": (b"{", True, 1),
         "in a later release's format": (b'{"schemaVersion": 2}', False, 1),
     },
