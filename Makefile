@@ -39,13 +39,16 @@ export NODE_EXTRA_CA_CERTS ?= $(AWS_CA_BUNDLE)
 export SSL_CERT_FILE ?= $(AWS_CA_BUNDLE)
 endif
 
-# What `make test` runs: the unit tests, and the main path of each handler. `make test-slow` runs the others.
+# What `make test` runs: the unit tests, and the main path of each handler, of `keep` and of `predeploy`.
+# `make test-slow` runs the others.
 FAST_TESTS := tests/unit \
 	tests/integration/coordinate_fleet/test_coordinate_fleet.py \
 	tests/integration/findings/test_coverage.py \
 	tests/integration/findings/test_destroyed_stacks.py \
 	tests/integration/gate/test_alert_to_revert.py \
+	tests/integration/keep/test_edit_to_template.py \
 	tests/integration/notifications/test_alert_text.py \
+	tests/integration/predeploy/test_edit_to_verdict.py \
 	tests/integration/process_change_events \
 	tests/integration/scan_stack/test_scan_stack_pipeline.py \
 	tests/integration/send_digest \
@@ -55,7 +58,7 @@ TEST_PATHS = $(filter tests/%,$(ARGS))
 # Only the slow tests need the emulator, the CDK or the IAM simulator.
 SLOW_TEST_PATHS = $(filter-out $(addsuffix %,$(FAST_TESTS)),$(TEST_PATHS))
 
-.PHONY: help setup demo install smoke test test-slow test-all test-uncached test-runtime check lint types style template dist bench mutants synth bootstrap deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
+.PHONY: help setup demo install smoke test test-slow test-all test-uncached test-runtime check lint types style template wheel dist bench mutants synth bootstrap deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
 
 help:
 	@echo 'make demo      detect, alert and revert drift on a local AWS emulator'
@@ -71,6 +74,7 @@ help:
 	@echo 'make lint      run ruff, mypy --strict and import-linter, and check the generated files'
 	@echo 'make template  write the CloudFormation template and its two archives to dist/cloudformation/'
 	@echo 'make dist      build and check the wheel and source distribution in dist/, and the template in dist/cloudformation/'
+	@echo '               make wheel checks only the wheel, without downloads, and keeps no file'
 	@echo 'make bench     run the benchmarks'
 	@echo 'make mutants   disable random safety conditions, and list those that no fast test notices'
 	@echo 'make synth     synthesize the CloudFormation templates into infra/cdk.out'
@@ -165,6 +169,9 @@ style: .venv/.stamp
 template: .venv/.deploy-stamp
 	@echo 'Loading the CDK ...'
 	@$(PY) -m infra.template.build dist/cloudformation $(DRIFTWARDEN_TARGET)
+
+wheel: .venv/.stamp
+	@$(PY) -m scripts.dist --quick
 
 dist: .venv/.stamp
 	@$(PY) -m scripts.dist

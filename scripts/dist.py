@@ -9,15 +9,19 @@ import os
 import shutil
 import subprocess
 import sys
+import sysconfig
 import tempfile
 import tomllib
 from pathlib import Path
 from typing import Any, Final
 
+import click
+
 from infra.template.build import write_template
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
+UV: Final = Path(sys.executable).with_name("uv")
 MAX_WHEEL_BYTES: Final = 4_500_000
 """Catches files that are packaged by mistake. The code takes about 2 MB, and the data from AWS 1.7 MB."""
 _REVEAL_TYPE_PROGRAM: Final = """
@@ -28,7 +32,9 @@ _IMPORT_HANDLERS_PROGRAM: Final = """
 import importlib, pathlib, sys, driftwarden
 functions = pathlib.Path(driftwarden.__file__).parents[1] / "driftwarden_cdk" / "functions"
 sys.path.insert(0, str(functions))
-for handler in functions.glob("*/handler.py"):
+handlers = list(functions.glob("*/handler.py"))
+assert handlers, f"{functions} has no handlers"
+for handler in handlers:
     importlib.import_module(f"{handler.parent.name}.handler")
 """
 _RUN_CLI_PROGRAM: Final = """
@@ -52,16 +58,28 @@ assert list(pathlib.Path("out").glob("asset.*")), "nothing was bundled"
 """
 
 
-def build() -> tuple[Path, Path]:
+def build(folder: Path) -> tuple[Path, Path]:
     """Build the wheel by way of the source distribution, and return the paths of both."""
-    shutil.rmtree(DIST, ignore_errors=True)
-    uv = Path(sys.executable).with_name("uv")
-    run(uv, "build", "--quiet", "--no-build-isolation", "--python", sys.executable, "-o", DIST, ROOT)
-    (wheel,) = DIST.glob("*.whl")
-    (sdist,) = DIST.glob("*.tar.gz")
+    run(UV, "build", "--quiet", "--no-build-isolation", "--python", sys.executable, "-o", folder, ROOT)
+    (wheel,) = folder.glob("*.whl")
+    (sdist,) = folder.glob("*.tar.gz")
     if (size := wheel.stat().st_size) > MAX_WHEEL_BYTES:
         raise SystemExit(f"{wheel.name} has {size:,} bytes; the limit is {MAX_WHEEL_BYTES:,}")
     return wheel, sdist
+
+
+def check_offline(wheel: Path) -> None:
+    """Install only the wheel, then run its CLI and import its handlers with this environment's packages."""
+    with tempfile.TemporaryDirectory() as scratch:
+        environment = Path(scratch, "venv")
+        python = environment / "bin" / "python"
+        run(UV, "venv", "--python", sys.executable, environment)
+        run(UV, "pip", "install", "--python", python, "--offline", "--no-deps", "--no-cache", wheel)
+        # Python does not read the `.pth` files of a folder that is added this way, so the checkout is hidden.
+        (packages,) = environment.glob("lib/*/site-packages")
+        (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"), encoding="utf-8")
+        for program in (_RUN_CLI_PROGRAM, _IMPORT_HANDLERS_PROGRAM):
+            run_program(python, program, scratch)
 
 
 def check_installed(*distributions: Path) -> None:
@@ -97,12 +115,11 @@ def check_lowest_versions(wheel: Path) -> None:
     extras = metadata["optional-dependencies"]
     # Naming them makes them direct requirements, which uv resolves to their lowest versions.
     requirements = [*metadata["dependencies"], *extras["lambda"], *extras["infra"]]
-    uv = Path(sys.executable).with_name("uv")
     with tempfile.TemporaryDirectory() as scratch:
         python = create_environment(scratch)
         # The oldest versions may predate this Python, and then have no wheel for it.
         lowest = ("--resolution=lowest-direct", "--only-binary=:all:")
-        run(uv, "pip", "install", "--python", python, *lowest, wheel, *requirements)
+        run(UV, "pip", "install", "--python", python, *lowest, wheel, *requirements)
         for program in (_RUN_CLI_PROGRAM, _IMPORT_HANDLERS_PROGRAM, _SYNTHESIZE_PROGRAM):
             run_program(python, program, scratch)
 
@@ -132,8 +149,19 @@ def run(*command: Any, cwd: str | Path = ROOT, **environment: str) -> str:
     return result.stdout
 
 
-def main() -> None:
-    wheel, sdist = build()
+@click.command()
+@click.option("--quick", is_flag=True, help="Check only the wheel, without downloads, and keep no file.")
+def main(*, quick: bool) -> None:
+    """Build and check the files of a release."""
+    if quick:
+        with tempfile.TemporaryDirectory() as scratch:
+            wheel, _ = build(Path(scratch))
+            check_offline(wheel)
+            print(f"{wheel.name}  {wheel.stat().st_size:,} of at most {MAX_WHEEL_BYTES:,} bytes")
+        return
+
+    shutil.rmtree(DIST, ignore_errors=True)
+    wheel, sdist = build(DIST)
     check_installed(wheel, sdist)
     check_extras(wheel)
     check_lowest_versions(wheel)
