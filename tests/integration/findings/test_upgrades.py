@@ -136,7 +136,6 @@ def test_finding_in_the_lease_of_any_release_keeps_its_age(stack: WatchedStack, 
     record_objects("lease", {LEASE: stack.objects[LEASE]})
     stack.objects |= load_objects(release, "lease")
     (unsaved,) = json.loads(stack.objects[LEASE])["unsaved"]["findings"]
-    stack.wait(1)
     stack.scan()
     (finding,) = json.loads(stack.objects[HISTORY])["findings"]
     assert finding["firstSeen"] == unsaved["firstSeen"]
