@@ -8,7 +8,7 @@ from typing import Final
 
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.edits import Edit
+from driftwarden.findings.edits import AuthorState, Edit
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import END_REASONS, FindingState, TrackedFinding
 from driftwarden.findings.revisions import MAX_DEFERRAL
@@ -32,6 +32,7 @@ class FindingChange:
         overwritten: Those of `identities` whose value another writer replaced before the scan.
         names: The writers as messages name them.
         is_pending: Event history may still add to `identities`.
+        may_have_bystander: A later record may still show that one of them did not write the property.
         can_wait: The next lookup comes soon enough to wait for that.
         is_named_late: Its high or critical alert named no author, so the digest does that.
         is_hidden: A `by` rule hides the value, or it is the end of such a value.
@@ -50,6 +51,7 @@ class FindingChange:
     overwritten: tuple[str, ...] = ()
     names: tuple[str, ...] = ()
     is_pending: bool = False
+    may_have_bystander: bool = False
     can_wait: bool = False
     is_named_late: bool = False
     is_hidden: bool = False
@@ -220,6 +222,7 @@ class ChangeReader:
             overwritten=_list_overwritten(edit),
             names=_list_names(edit),
             is_pending=edit.is_pending,
+            may_have_bystander=edit.author is not None and edit.author.state is AuthorState.PENDING,
             can_wait=edit.can_wait and is_in_time,
             is_named_late=self._is_named_late(edit),
             is_hidden=edit.is_trusted and not is_still_open,

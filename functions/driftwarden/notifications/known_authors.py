@@ -42,7 +42,9 @@ class KnownAuthors:
         return any(entries.keys().isdisjoint(_list_keys(change, name)) for name in change.identities)
 
     def may_be_known(self, update: Update, change: FindingChange) -> bool:
-        """Return whether a pending author can turn out to be known. A later record can clear a bystander."""
+        """Return whether a pending author can turn out to be known."""
+        if not change.may_have_bystander:
+            return not self.has_new_author(update, change)
         entries = self._scopes.get(self._get_scope(update, change.level), {})
         if change.identities:
             return any(entries.keys() & _list_keys(change, name) for name in change.identities)
