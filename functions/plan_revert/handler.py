@@ -10,7 +10,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.gate.documents import Verification, VerificationStatus
 from driftwarden.gate.execution_verifier import VERIFY_STATE
-from driftwarden.gate.masked_values import digest_masked_values
+from driftwarden.gate.masked_values import hash_masked_values
 from driftwarden.gate.messages.review import build_review
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.rules import build_plan_document
@@ -113,9 +113,9 @@ def _resolve_scope(request: RevertRequest | FindingsRequest, scan: StackScanDeta
 def _build_stored_review(environment: GateEnvironment, content: PlanContent) -> dict[str, Any]:
     # The review is checked against the stored plan, which an earlier request may have written.
     stored = environment.audit_store.get_plan(content.ref, content.id)
-    digests = digest_masked_values(content, environment.clients, environment.key_arn)
+    hashes = hash_masked_values(content, environment.clients, environment.key_arn)
     links = environment.build_approval_links(stored)
-    return build_review(stored, links, digests, environment.audit_store.get_editors(stored.plan))
+    return build_review(stored, links, hashes, environment.audit_store.get_editors(stored.plan))
 
 
 def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackId) -> list[str]:

@@ -11,7 +11,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import PublishError
-from driftwarden.gate.audit_store import compute_decision_digest
+from driftwarden.gate.audit_store import compute_decision_hash
 from driftwarden.gate.documents import ApprovalRequest, Decision
 
 _STALE_TOKEN_CODES: Final = frozenset({"TaskDoesNotExist", "TaskTimedOut", "InvalidToken"})
@@ -29,8 +29,8 @@ def resume_execution(clients: Clients, approvals: Iterable[ApprovalRequest], dec
 
 
 def _send(clients: Clients, approval: ApprovalRequest, decision: Decision) -> bool:
-    digest = compute_decision_digest(decision)
-    output = {"decision": decision.decision, "execution": decision.execution, "digest": digest}
+    decision_hash = compute_decision_hash(decision)
+    output = {"decision": decision.decision, "execution": decision.execution, "digest": decision_hash}
     try:
         clients.single_attempt_client("stepfunctions").send_task_success(
             taskToken=approval.task_token, output=json.dumps(output)

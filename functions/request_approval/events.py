@@ -10,8 +10,14 @@ from pydantic import ConfigDict, Field, model_validator
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.gate.audit_store import AuditStore, compute_decision_digest
-from driftwarden.gate.documents import SCHEMA_VERSION, ApprovalRequest, ResourceResult, RunOutcome, RunStatus
+from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
+from driftwarden.gate.documents import (
+    SCHEMA_VERSION,
+    ApprovalRequest,
+    ResourceRevertResult,
+    RunOutcome,
+    RunStatus,
+)
 from driftwarden.gate.verification import determine_run_status, reconcile_results
 from runtime.function import redactor
 from runtime.gate_events import FreeText, GateEvent, RunInput
@@ -81,20 +87,20 @@ class PartialRunInput(GateEvent):
 
 
 def build_outcome(
-    run: PartialRunInput, status: str, digest: str | None, audit_store: AuditStore, **fields: Any
+    run: PartialRunInput, status: str, decision_hash: str | None, audit_store: AuditStore, **fields: Any
 ) -> RunOutcome:
     """Build the outcome document from the stored decision, results and verification.
 
     Args:
         run: The run that ended.
         status: A `RunStatus`, or `EXECUTED`.
-        digest: Digest of the decision that the run received, if any.
+        decision_hash: Hash of the decision that the run received, if any.
         audit_store: Has the run's documents.
         **fields: The outcome's `execution`, `scope` and `ended_at`.
     """
     decision = None
     verification = None
-    results: list[ResourceResult] = []
+    results: list[ResourceRevertResult] = []
     if run.plan_id is not None and run.number is not None:
         ref = StackRef(run.stack, run.region, run.source)
         decision = audit_store.get_decision(run.plan_id, run.number)
@@ -105,7 +111,7 @@ def build_outcome(
         results, verification = reconcile_results(results, verification)
 
     error = None
-    if decision is not None and compute_decision_digest(decision) != digest:
+    if decision is not None and compute_decision_hash(decision) != decision_hash:
         decision = None
         error = _UNRECEIVED_DECISION
 

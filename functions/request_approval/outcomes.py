@@ -45,10 +45,10 @@ def record_outcome(
             **_resolve_identities(environment, info, state_input),
         }
     )
-    digest = _get_received_decision(state_input).get("digest")
+    decision_hash = _get_received_decision(state_input).get("digest")
     # The time comes from Step Functions, so that a retry logs the same events under the same day.
     fields = {"execution": info.arn, "scope": get_scope(info.input), "ended_at": format_timestamp(at)}
-    outcome = build_outcome(run, status, digest, environment.audit_store, **fields)
+    outcome = build_outcome(run, status, decision_hash, environment.audit_store, **fields)
     outcome = apply_expiry(outcome, environment)
 
     # Callers choose the names of `revert` executions, so a prefix keeps them apart from run ids.

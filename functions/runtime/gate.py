@@ -14,7 +14,7 @@ from pydantic import Field, Json
 
 from driftwarden.core.errors import PlanMismatch, PublishError, UnverifiedInvocationError, UsageError
 from driftwarden.gate.approver_policy import ApproverPolicy
-from driftwarden.gate.audit_store import AuditStore, compute_decision_digest
+from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
 from driftwarden.gate.documents import Decision, PlanDocument
 from driftwarden.gate.execution_verifier import EnteredState, ExecutionVerifier
 from driftwarden.gate.keys import build_plan_key
@@ -101,7 +101,7 @@ class GateEnvironment(RevertEnvironment):
         return run, state
 
     def load_verified_decision(self, run: RunInput) -> Decision:
-        """Load the run's decision and check it against the digest in the execution.
+        """Load the run's decision and check it against the hash in the execution.
 
         An S3 object can be overwritten during a run, but execution data cannot.
 
@@ -114,7 +114,7 @@ class GateEnvironment(RevertEnvironment):
                 f"Plan {run.plan_id} has no stored decision. No action was taken."
             )
         if (
-            compute_decision_digest(decision) != run.decision.digest
+            compute_decision_hash(decision) != run.decision.digest
             or decision.execution != run.decision.execution
         ):
             raise UnverifiedInvocationError(

@@ -16,7 +16,7 @@ from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import REGION_PATTERN, SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.gate.documents import PLAN_ID_PATTERN, DecisionType
-from driftwarden.gate.masked_values import MaskedValueDigests
+from driftwarden.gate.masked_values import MaskedValueHashes
 from driftwarden.gate.run_names import list_run_names
 from runtime.environment import format_validation_error
 from runtime.function import redactor
@@ -127,9 +127,9 @@ class RunInput(RevertRequest, StackFieldsMixin):
     requested_by: FreeText | None = None
 
     @property
-    def masked_values(self) -> MaskedValueDigests:
-        """The planner's digests. Raises UsageError if they are malformed."""
-        return parse_input(MaskedValueDigests, self.review.get("maskedValues", {}), "a run of a plan")
+    def masked_values(self) -> MaskedValueHashes:
+        """The planner's hashes. Raises UsageError if they are malformed."""
+        return parse_input(MaskedValueHashes, self.review.get("maskedValues", {}), "a run of a plan")
 
     @property
     def names(self) -> tuple[str, str]:

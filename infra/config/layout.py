@@ -30,8 +30,8 @@ def assign_scanner_stacks(config: DeploymentConfig) -> dict[int, list[WatchedSta
 def _split(stacks: Iterable[WatchedStack], modulus: int) -> dict[int, list[WatchedStack]]:
     groups: dict[int, list[WatchedStack]] = {}
     for watched in stacks:
-        digest = hashlib.sha256("\n".join(watched.identity).encode()).digest()
-        number = int.from_bytes(digest[:8]) % modulus + 1
+        stack_hash = hashlib.sha256("\n".join(watched.identity).encode()).digest()
+        number = int.from_bytes(stack_hash[:8]) % modulus + 1
         groups.setdefault(number, []).append(watched)
 
     for number in list(groups):

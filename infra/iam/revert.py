@@ -17,7 +17,7 @@ from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import ResourceState, SourceKind, StackRef, StateOrigin
 from driftwarden.core.text_files import read_text
 from driftwarden.gate.iam.arn_formats import WILDCARD
-from driftwarden.gate.iam.permission_check import RevertGrants, digest_physical_id
+from driftwarden.gate.iam.permission_check import RevertGrants, hash_physical_id
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_grants
 from driftwarden.remediation.permissions.actions import (
@@ -222,8 +222,8 @@ def describe_grants(table: StackTable) -> RevertGrants:
         roles = read_state_file(Path(table.state_file)).roles
         grants = replace(grants, pass_roles=(*table.pass_roles, *roles))
     if _derive_arns_by_action(table):
-        digests = tuple(digest_physical_id(record.physical_id) for record in _load_resources(table))
-        grants = replace(grants, resource_digests=digests)
+        hashes = tuple(hash_physical_id(record.physical_id) for record in _load_resources(table))
+        grants = replace(grants, resource_digests=hashes)
     return replace(grants, resource_types=get_configured_types(table))
 
 
@@ -257,7 +257,7 @@ def _collect_resource_arns(watched: WatchedStack) -> dict[str, set[str]]:
     scope = ArnScope(partition="aws", region=watched.region, account=_PLACEHOLDER_ACCOUNT)
     arns_by_action: defaultdict[str, set[str]] = defaultdict(set)
     for record in _load_resources(watched):
-        identity = replace(record, properties=_get_path_property(record), observed=None)
+        identity = replace(record, properties=_get_path_property(record), cdkd_capture=None)
         full_grants = build_grants(record, scope)
         identity_grants = build_grants(identity, scope)
         write_actions = list_write_actions([record.resource_type])

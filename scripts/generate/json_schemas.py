@@ -22,7 +22,7 @@ DOCUMENT_MODELS: Final[dict[str, type[VersionedModel]]] = {
     "plan": documents.PlanDocument,
     "approval": documents.ApprovalRequest,
     "decision": documents.Decision,
-    "result": documents.ResourceResult,
+    "result": documents.ResourceRevertResult,
     "verification": documents.Verification,
     "outcome": documents.RunOutcome,
 }

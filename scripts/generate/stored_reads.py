@@ -1,11 +1,11 @@
-"""Digests of what each reader returns for stored responses, with the format numbers that they belong to.
+"""Hashes of what each reader returns for stored responses, with the format numbers that they belong to.
 
 Snapshots keep what a reader returned. If a new release returns `"5"` where the old one returned `5`, a scan
-would report an edit. A changed digest therefore requires a higher number in the type's `read_formats`.
+would report an edit. A changed hash therefore requires a higher number in the type's `read_formats`.
 
 `make schemas` runs this module. It generates the responses that are missing from botocore's models, and
-records the digests unless a format number must be raised first. Stored responses are never generated again,
-so a new botocore changes no digest.
+records the hashes unless a format number must be raised first. Stored responses are never generated again,
+so a new botocore changes no hash.
 """
 
 from __future__ import annotations
@@ -41,13 +41,13 @@ from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_declared_type
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import build_uncompared_result
-from driftwarden.scan.snapshots.capture import read_capture
+from driftwarden.scan.snapshots.undeclared_values import read_undeclared_values
 from scripts.generate.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
 from scripts.generate.service_models import build_random_response
 from scripts.generate.stub_reads import TOKEN_FIELD, build_physical_id, build_properties
 
 SAMPLES: Final = Path(__file__).with_name("data") / "read_samples.json.xz"
-DIGESTS: Final = SAMPLES.with_name("read_digests.json")
+HASHES: Final = SAMPLES.with_name("read_hashes.json")
 CLOUD_CONTROL: Final = "AWS::CloudControl::AnyType"
 
 _CANDIDATES: Final = 250
@@ -71,10 +71,10 @@ class Sample(TypedDict):
 
 
 class Fingerprint(TypedDict):
-    """A type's `read_formats`, a digest of each property's values, and the paths that no capture has."""
+    """A type's `read_formats`, a hash of each property's values, and the paths that no snapshot has."""
 
     formats: dict[str, int]
-    digests: dict[str, str]
+    hashes: dict[str, str]
     omitted: list[str]
 
 
@@ -107,41 +107,41 @@ def load_samples() -> dict[str, list[Sample]]:
 
 
 def load_fingerprints() -> dict[str, Fingerprint]:
-    return dict(json.loads(DIGESTS.read_bytes()))
+    return dict(json.loads(HASHES.read_bytes()))
 
 
 def compute_fingerprint(
     spec: ResourceType, samples: list[Sample], generator: _ResponseGenerator | None = None
 ) -> Fingerprint:
     """Read the samples. Raises MissingResponseError unless `generator` is given."""
-    digests = {}
+    hashes = {}
     if reader := _find_reader(spec):
         reads = [_read(reader, sample, generator) for sample in samples]
         names = {name for read in reads for name in read} | set(reader.readable_properties)
         for name in names:
-            digests[name] = _digest([read.get(name, ABSENT) for read in reads])
+            hashes[name] = _hash([read.get(name, ABSENT) for read in reads])
     for name, field in spec.non_schema_fields.items():
         if isinstance(field.source, str):
-            digests[name] = _digest(field.source)
+            hashes[name] = _hash(field.source)
 
     if spec.name == CLOUD_CONTROL:
         paths = list(AWS_MANAGED_FIELDS)
     else:
         paths = [*spec.properties, *spec.defined_children]
     omitted = sorted({path for path in paths if "*" not in path and _is_omitted(spec, path)})
-    return {"formats": dict(spec.read_formats), "digests": digests, "omitted": omitted}
+    return {"formats": dict(spec.read_formats), "hashes": hashes, "omitted": omitted}
 
 
 def list_forgotten(spec: ResourceType, before: Fingerprint | None, after: Fingerprint) -> list[str]:
-    """Return the keys of `read_formats` that must be raised, because old captures would give false alarms."""
-    before = before or {"formats": {}, "digests": {}, "omitted": []}
-    changed = {name for name, _ in before["digests"].items() ^ after["digests"].items()}
+    """Return the keys of `read_formats` that must be raised, or old snapshots would give false alarms."""
+    before = before or {"formats": {}, "hashes": {}, "omitted": []}
+    changed = {name for name, _ in before["hashes"].items() ^ after["hashes"].items()}
     changed |= {path.partition(".")[0] for path in before["omitted"] if not _is_omitted(spec, path)}
     # A snapshot adopts a watched field that it lacks.
-    changed -= spec.non_schema_fields.keys() - before["digests"].keys()
+    changed -= spec.non_schema_fields.keys() - before["hashes"].keys()
     raised = {name for name, number in after["formats"].items() if number > before["formats"].get(name, 0)}
 
-    had_own_reader = bool(before["digests"].keys() - spec.non_schema_fields.keys())
+    had_own_reader = bool(before["hashes"].keys() - spec.non_schema_fields.keys())
     if spec.has_reader and changed and not had_own_reader:
         # Cloud Control was its reader, so any property can differ.
         return sorted({"*"} - raised)
@@ -161,7 +161,7 @@ def format_advice(spec: ResourceType, forgotten: list[str]) -> str:
     else:
         source = str(registry.find_source_file(spec))
     return (
-        f"{spec.name} is now read or captured differently, so stored snapshots would give false alarms. If "
+        f"{spec.name} is now read or stored differently, so stored snapshots would give false alarms. If "
         f"that is intended, set read_formats={json.dumps(formats)} in {source}, and run `make schemas`."
     )
 
@@ -180,10 +180,10 @@ def _is_omitted(spec: ResourceType, path: str) -> bool:
     steps = tuple(path.split("."))
     record = ResourceState(logical_id="Subject", resource_type=spec.name, physical_id="x", properties={})
     result = replace(build_uncompared_result(record, Outcome.CLEAN), live=replace_value({}, steps, "x"))
-    return get_value(read_capture(result, record), steps) is ABSENT
+    return get_value(read_undeclared_values(result, record), steps) is ABSENT
 
 
-def _digest(value: Any) -> str:
+def _hash(value: Any) -> str:
     return hashlib.sha256(json.dumps(value, sort_keys=True, default=str).encode()).hexdigest()[:8]
 
 
@@ -221,7 +221,7 @@ def _read(reader: ResourceType, sample: Sample, generator: _ResponseGenerator | 
         properties=sample["template"],
     )
     if sample["is_captured"]:
-        record = replace(record, observed={})
+        record = replace(record, cdkd_capture={})
 
     access = _UnlimitedAccess(region=_REGION, clients=_CLIENTS, rate_limiter=RateLimiter())
     with pytest.MonkeyPatch.context() as monkeypatch:
@@ -303,7 +303,7 @@ def _trace(read: Callable[[], Mapping[str, Any]]) -> tuple[Mapping[str, Any], se
 
 
 def generate() -> dict[Path, bytes]:
-    """Return the samples and their digests. Exits with advice if a format number must be raised first."""
+    """Return the samples and their hashes. Exits with advice if a format number must be raised first."""
     stored = load_samples()
     recorded = load_fingerprints()
     samples = {}
@@ -325,7 +325,7 @@ def generate() -> dict[Path, bytes]:
         sys.exit("\n".join(advice))
     return {
         SAMPLES: lzma.compress(json.dumps(samples).encode()),
-        DIGESTS: _render_fingerprints(fingerprints).encode(),
+        HASHES: _render_fingerprints(fingerprints).encode(),
     }
 
 

@@ -81,12 +81,12 @@ def load_schemas() -> dict[str, Json]:
     hashes: dict[str, str] = {}
     providers = sorted((SOURCE / "providers").glob("*.json"), key=lambda p: (p.stem != REGION_FIRST, p.stem))
     for provider in providers:
-        for name, digest in json.loads(provider.read_text()).items():
+        for name, schema_hash in json.loads(provider.read_text()).items():
             if name.startswith("AWS::"):
-                hashes.setdefault(name, digest)
+                hashes.setdefault(name, schema_hash)
     return {
-        name: json.loads((SOURCE / "resources" / f"{digest}.json").read_text())
-        for name, digest in sorted(hashes.items())
+        name: json.loads((SOURCE / "resources" / f"{schema_hash}.json").read_text())
+        for name, schema_hash in sorted(hashes.items())
     }
 
 

@@ -99,7 +99,7 @@ def build(client: Callable[[str], Any], *, times: int = 1, mix: Sequence[Resourc
                 physical_id=physical_id,
                 # An inline policy that only the capture has is a finding, which makes a scan read again.
                 properties={"Policies": _POLICIES} if service == "iam" else {},
-                observed={},
+                cdkd_capture={},
             )
             records[logical_id] = capture(record, access)
     origin = StateOrigin(bucket="bench", key="bench", etag="bench")
@@ -115,7 +115,7 @@ def capture(record: ResourceState, access: ReadAccess) -> ResourceState:
     """Return the record with its live values captured, as after a cdkd deploy."""
     live = read_resource(record, access, {})
     assert isinstance(live, LiveResource)
-    return replace(record, observed=dict(live.properties))
+    return replace(record, cdkd_capture=dict(live.properties))
 
 
 def build_template() -> dict[str, Any]:

@@ -104,7 +104,7 @@ def _build_row(record: ResourceState) -> dict[str, Any]:
         "resourceType": record.resource_type,
         "physicalId": record.physical_id,
         "properties": record.properties,
-        "observedProperties": record.observed,
+        "observedProperties": record.cdkd_capture,
     }
 
 

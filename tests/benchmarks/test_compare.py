@@ -31,6 +31,6 @@ def _build_pair(number: int) -> tuple[ResourceState, dict[str, Any]]:
         resource_type="AWS::SQS::Queue",
         physical_id="id",
         properties=properties,
-        observed=properties,
+        cdkd_capture=properties,
     )
     return record, live

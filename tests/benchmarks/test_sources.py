@@ -37,7 +37,7 @@ def proxied() -> Iterator[ProxiedEmulator]:
         recreate_topics(target.emulator.client("sns"))
         access = create_unlimited_access()
         records = open_source(STACK.source, access.clients).load(STACK).records.values()
-        target.save_state([capture(replace(record, observed={}), access) for record in records])
+        target.save_state([capture(replace(record, cdkd_capture={}), access) for record in records])
         yield target
 
 

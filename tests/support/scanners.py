@@ -29,7 +29,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource, scan_stacks
 from driftwarden.secrets import OfflineResolver
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 
 REF = StackRef("Shop", "eu-west-1")
 
@@ -71,7 +71,9 @@ def make_record(
     type_name: str, declared: Properties, observed: Properties | None = None, **fields: Any
 ) -> ResourceState:
     fields = {"logical_id": "It", "physical_id": "it", **fields}
-    return ResourceState(resource_type=f"AWS::{type_name}", properties=declared, observed=observed, **fields)
+    return ResourceState(
+        resource_type=f"AWS::{type_name}", properties=declared, cdkd_capture=observed, **fields
+    )
 
 
 def scan_offline(
@@ -84,7 +86,7 @@ def scan_offline(
     """Run the whole scan on (record, live properties or read result) pairs, without listing children."""
     reads = {r.logical_id: LiveResource(live) if isinstance(live, dict) else live for r, live in resources}
     records = {record.logical_id: record for record, _ in resources}
-    origin = StateOrigin(bucket="b", key="k", etag=digest_value(repr(records)))
+    origin = StateOrigin(bucket="b", key="k", etag=hash_value(repr(records)))
     states = [
         StackState(
             ref=StackRef(name, REF.region),

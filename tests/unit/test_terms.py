@@ -1,9 +1,10 @@
-"""Messages, help and generated reference pages use the words of the glossary."""
+"""Messages and help use the words of the glossary, and the code has one name for each thing."""
 
 from __future__ import annotations
 
 import ast
 import re
+from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
@@ -32,6 +33,13 @@ EXCEPTIONS: Final = (
     "serves its last deployment",  # API Gateway's term.
     "until a deployment replaces them",  # ECS's term.
 )
+RETIRED_IN_CODE: Final = {
+    "cdkd_capture or undeclared_values": r"\.observed\b|observed (?:baseline|properties)",
+    "snapshot": r"scanner(?:'s)?[ _]captur|snapshot(?:'s)?[ _]captur|captured_by_scanner",
+    "hash": r"def _?(?:digest_(?!below)|compute_\w*digest)|\"\"\"Digests? (?:an?|each|of|the) |short digest",
+}
+"""Patterns of retired names and docstring phrases, by the term to use instead."""
+SHARED_CLASS_NAMES: Final = {"DeadlineExceededError"}  # Reports and state machines identify errors by name.
 
 
 def find_retired(text: str) -> list[str]:
@@ -75,3 +83,34 @@ def test_no_message_has_a_retired_term() -> None:
 )
 def test_finds_retired_terms_only_in_messages(source: str, terms: list[str]) -> None:
     assert [term for text in iter_messages(source) for term in find_retired(text)] == terms
+
+
+@pytest.fixture(scope="module")
+def sources() -> dict[str, str]:
+    """The text of each module of the `driftwarden` package, by path."""
+    paths = ROOT.glob("functions/driftwarden/**/*.py")
+    return {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for path in paths}
+
+
+@pytest.mark.parametrize("term", RETIRED_IN_CODE)
+def test_no_module_has_a_retired_name(sources: dict[str, str], term: str) -> None:
+    assert [path for path, source in sources.items() if re.search(RETIRED_IN_CODE[term], source)] == []
+
+
+def test_public_classes_have_different_names(sources: dict[str, str]) -> None:
+    names = Counter(re.findall(r"\nclass ([A-Z]\w*)", "".join(sources.values())))
+
+    assert {name for name, count in names.items() if count > 1} == SHARED_CLASS_NAMES
+
+
+def test_each_term_is_defined_once(sources: dict[str, str]) -> None:
+    page = (ROOT / "docs/explanation/architecture.md").read_text(encoding="utf-8")
+    table = page.split("| Term | Meaning |")[1].partition("\n\n")[0]
+    terms = re.findall(r"\n\| (\w[^|]*) \|", table)
+    for block in re.findall(r"\nTerms:((?:\n[ -].*)+)", "".join(sources.values())):
+        terms += re.findall(r"\n(?: {4}|- )(\w[\w -]*):", block)
+
+    counts = Counter(term.lower() for term in terms)
+
+    assert "capture" in counts
+    assert [term for term, count in counts.items() if count > 1] == []

@@ -2,11 +2,8 @@
 
 Start at `comparison.py`. The modules use these terms:
 
-- The *baseline* holds the expected properties. It is the resolved template or, for cdkd, the *observed*
-  properties (the *capture*) that cdkd read from AWS after the deploy.
 - `expected` is one value of the baseline, and `actual` is the live value at the same path. `prop` holds the
   rules for that path.
-- An *undeclared* value is live, but not in the baseline.
 - A *sibling* is another resource of the same stack. A *foreign* resource belongs to another stack.
 - ABSENT stands for a missing value. UNKNOWN stands for a value that could not be resolved.
 """

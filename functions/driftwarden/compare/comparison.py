@@ -3,9 +3,6 @@
 1. Expect the values that controllers, such as a schedule, have set (`controllers.py`).
 2. Compare each property (`differ.py`), and look for undeclared values (`undeclared.py`).
 3. Drop the differences that other stacks declare (`ownership.py`).
-
-The baseline holds the expected properties: the template's (`record.properties`), or those that were captured
-from AWS after a deploy (`record.observed`). An undeclared value is live, but not in the baseline.
 """
 
 from __future__ import annotations
@@ -19,7 +16,7 @@ from driftwarden.compare.blocks import is_empty
 from driftwarden.compare.context import ComparisonContext, ComparisonResult
 from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.explain import Decision, record_decision, record_decisions
+from driftwarden.compare.explain import PathDecision, record_decision, record_decisions
 from driftwarden.compare.ownership import apply_ownership
 from driftwarden.compare.stored_forms import get_alternate_value
 from driftwarden.compare.template import mark_unknown_values
@@ -34,7 +31,7 @@ def compare(
     baseline: Mapping[str, Any],
     live: Mapping[str, Any],
     context: ComparisonContext,
-    decisions: list[Decision] | None = None,
+    decisions: list[PathDecision] | None = None,
 ) -> ComparisonResult:
     """Compare a resource's baseline with its live properties.
 
@@ -125,7 +122,7 @@ def _compare_within_stack(
         return ComparisonResult()
     differ = ResourceDiffer.from_record(record, baseline, context)
     changes, undeclared = _diff_baseline(differ, live)
-    if record.observed is not None:
+    if record.cdkd_capture is not None:
         changes.extend(_diff_uncaptured(differ, live))
     undeclared.extend(find_undeclared(differ, live))
     return ComparisonResult(changes=tuple(changes), undeclared=tuple(undeclared))
@@ -160,7 +157,7 @@ def _diff_baseline(
 
 
 def _diff_uncaptured(differ: ResourceDiffer, live: Mapping[str, Any]) -> Iterator[Difference]:
-    """Compare the declared properties that an observed baseline lacks with their template values."""
+    """Compare the declared properties that cdkd's capture lacks with their template values."""
     # If AWS lacks one too, it counts only if cdkd never captures it (`rules.never_captured`).
     comparable = {*live, *differ.root.rules.never_captured} - differ.baseline.keys()
     for key in differ.record.properties:

@@ -51,7 +51,7 @@ class ComparisonResult:
 
     Attributes:
         changes: Values that drifted from the baseline.
-        undeclared: Values that were neither declared in the template nor observed after the deployment.
+        undeclared: Values that were neither declared in the template nor captured by cdkd.
         with_foreign_values: The result before the values of other stacks were excluded, if that changed it.
     """
 

@@ -1,7 +1,6 @@
 """Account for each declared property: it is compared, cannot be edited, or is a gap.
 
-A gap is a declared value that someone could edit without a scan noticing, such as a write-only password. A
-value that the read did not return is a gap unless something shows that it was compared.
+A value that the read did not return is a gap unless something shows that it was compared.
 """
 
 from __future__ import annotations
@@ -110,7 +109,7 @@ def _explain_unreadable(record: ResourceState, prop: PropertyContext) -> str:
         return ""
     if prop.never_read_back:
         return prop.spec.unreadable_reason or WRITE_ONLY_REASON
-    is_unknown = prop.is_unknown_field and not is_declared(record.observed, prop.schema_path)
+    is_unknown = prop.is_unknown_field and not is_declared(record.cdkd_capture, prop.schema_path)
     if prop.is_unread or is_unknown:
         return UNSUPPORTED_REASON
     return ""

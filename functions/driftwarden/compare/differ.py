@@ -70,7 +70,7 @@ class ResourceDiffer:
         cls, record: ResourceState, baseline: Mapping[str, Any], context: ComparisonContext
     ) -> ResourceDiffer:
         """Create a differ for a resource. `baseline` is `record.baseline` with references resolved."""
-        baseline_read_from_aws = record.observed is not None
+        baseline_read_from_aws = record.cdkd_capture is not None
         return cls(
             record=record,
             baseline=baseline,

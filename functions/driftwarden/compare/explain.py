@@ -43,7 +43,7 @@ class Verdict(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Decision:
+class PathDecision:
     """The verdict on one path. It contains no values, but the keys of its path are not redacted.
 
     Attributes:
@@ -62,11 +62,11 @@ class Decision:
 
 _EQUAL_RULE: Final = "The live value equals the expected value."
 _UNKNOWN_RULE: Final = "All or part of the value is masked, withheld or an unresolved reference."
-_decisions: ContextVar[list[Decision] | None] = ContextVar("decisions", default=None)
+_decisions: ContextVar[list[PathDecision] | None] = ContextVar("decisions", default=None)
 
 
 @contextmanager
-def record_decisions(decisions: list[Decision] | None) -> Iterator[None]:
+def record_decisions(decisions: list[PathDecision] | None) -> Iterator[None]:
     """Append this thread's decisions to a list until the block exits. None records nothing."""
     token = _decisions.set(decisions)
     try:
@@ -81,7 +81,7 @@ def record_decision(
     """Record a decision about `values`. If they contain UNKNOWN, its verdict is "not checked"."""
     decisions = _decisions.get()
     if decisions is not None:
-        decisions.append(_mark_unchecked_if_unknown(Decision(path, verdict, rule, origin), values))
+        decisions.append(_mark_unchecked_if_unknown(PathDecision(path, verdict, rule, origin), values))
 
 
 def record_equal_elements(path: Path, expected: list[Any], live: list[Any]) -> None:
@@ -102,11 +102,11 @@ def record_removed(path: Path, live: object, remaining: object, rule: str) -> No
     if decisions is None or live == remaining:
         return
 
-    decisions.append(Decision(path, Verdict.EXPLAINED, rule, covers_nested=not isinstance(live, list)))
+    decisions.append(PathDecision(path, Verdict.EXPLAINED, rule, covers_nested=not isinstance(live, list)))
     kept = list_or_empty(remaining)
     for index, item in enumerate(list_or_empty(live)):
         if item not in kept:
-            decisions.append(Decision((*path, index), Verdict.EXPLAINED, rule))
+            decisions.append(PathDecision((*path, index), Verdict.EXPLAINED, rule))
 
 
 def discard_decisions_if_false(predicate: Callable[P, bool]) -> Callable[P, bool]:
@@ -130,8 +130,8 @@ def trace_rule(
     def decorate(predicate: Callable[P, bool]) -> Callable[P, bool]:
         origin = f"{predicate.__module__.removeprefix('driftwarden.').replace('.', '/')}.py"
 
-        def add_own_decision(inner: list[Decision], args: Sequence[Any]) -> list[Decision]:
-            outer = Decision(_find_property(args).path, verdict, rule, origin, covers_nested)
+        def add_own_decision(inner: list[PathDecision], args: Sequence[Any]) -> list[PathDecision]:
+            outer = PathDecision(_find_property(args).path, verdict, rule, origin, covers_nested)
             return _combine_decisions(outer, inner, args)
 
         return _record_if_true(predicate, add_own_decision)
@@ -140,7 +140,8 @@ def trace_rule(
 
 
 def _record_if_true(
-    predicate: Callable[P, bool], build_decisions: Callable[[list[Decision], Sequence[Any]], list[Decision]]
+    predicate: Callable[P, bool],
+    build_decisions: Callable[[list[PathDecision], Sequence[Any]], list[PathDecision]],
 ) -> Callable[P, bool]:
     """Wrap a predicate. On a match, record what `build_decisions` makes of its decisions and arguments."""
 
@@ -150,7 +151,7 @@ def _record_if_true(
         if decisions is None:
             return predicate(*args, **kwargs)
 
-        inner: list[Decision] = []
+        inner: list[PathDecision] = []
         with record_decisions(inner):
             matched = predicate(*args, **kwargs)
         if matched:
@@ -160,7 +161,9 @@ def _record_if_true(
     return wrapper
 
 
-def _combine_decisions(outer: Decision, inner: list[Decision], args: Sequence[Any]) -> list[Decision]:
+def _combine_decisions(
+    outer: PathDecision, inner: list[PathDecision], args: Sequence[Any]
+) -> list[PathDecision]:
     """Return the decisions of the rules that a matching rule called, followed by its own."""
     is_secret = any(isinstance(arg, SecretText) for arg in args)
     kept = []
@@ -179,7 +182,7 @@ def _combine_decisions(outer: Decision, inner: list[Decision], args: Sequence[An
     return [_mark_unchecked_if_unknown(outer, args)]
 
 
-def _mark_unchecked_if_unknown(decision: Decision, values: object) -> Decision:
+def _mark_unchecked_if_unknown(decision: PathDecision, values: object) -> PathDecision:
     """UNKNOWN matches anything, so a match of values that contain it proves nothing."""
     if any(node is UNKNOWN for node in iter_nodes(values)):
         return replace(decision, verdict=Verdict.NOT_CHECKED, rule=_UNKNOWN_RULE)
@@ -204,7 +207,7 @@ def trace_elements(check: ElementCheck, path: Path, live: list[Any]) -> ElementC
         return check
 
     def traced(prop: PropertyContext, expected_element: Any, live_element: Any) -> bool:
-        inner: list[Decision] = []
+        inner: list[PathDecision] = []
         with record_decisions(inner):
             result = check(prop, expected_element, live_element)
 

@@ -132,7 +132,7 @@ def _has_unsent_fields(differ: ResourceDiffer, prop: PropertyContext, sent: Any,
     """
     template = replace_value({}, prop.path, sent)
     live = replace_value({}, prop.path, actual)
-    record = replace(differ.record, properties=template, observed=None)
+    record = replace(differ.record, properties=template, cdkd_capture=None)
     return any(find_undeclared(ResourceDiffer.from_record(record, template, differ.context), live))
 
 

@@ -12,7 +12,7 @@ from driftwarden.compare.comparison import compare
 from driftwarden.compare.context import ComparisonContext, ComparisonResult
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.element_differences import split_difference
-from driftwarden.compare.explain import Decision
+from driftwarden.compare.explain import PathDecision
 from driftwarden.compare.ownership import add_element_owner, describe_owners, has_secret_declaration
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Suppression, SuppressionKind
@@ -25,7 +25,7 @@ def find_differences(
     baseline: Properties,
     live: Properties,
     context: ComparisonContext,
-    decisions: list[Decision] | None = None,
+    decisions: list[PathDecision] | None = None,
     *,
     include_foreign: bool = False,
 ) -> list[Difference]:

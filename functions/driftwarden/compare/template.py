@@ -1,7 +1,6 @@
-"""Look up template values while comparing against an observed baseline.
+"""Look up template values while comparing against cdkd's capture.
 
-An observed baseline was read from AWS after a deploy, so it mixes declared values with AWS's defaults. The
-template tells them apart.
+A capture mixes declared values with AWS's defaults. The template tells them apart.
 """
 
 from __future__ import annotations
@@ -33,9 +32,9 @@ class TemplateView:
         return get_value(self.declared, prop.path[self.depth :])
 
     def narrow_to_element(
-        self, prop: PropertyContext, index: int, observed: Any, matches: Callable[[Any], bool]
+        self, prop: PropertyContext, index: int, captured: Any, matches: Callable[[Any], bool]
     ) -> TemplateView:
-        """Return a view of the declared list element that corresponds to an observed one.
+        """Return a view of the declared list element that corresponds to a captured one.
 
         `matches` tests each declared element. If several match, the one at the same index is used. If the
         match is still ambiguous, the view is empty.
@@ -43,7 +42,7 @@ class TemplateView:
         declared = self.get_value(prop)
         candidates = []
         for position, item in enumerate(list_or_empty(declared)):
-            shared_fields = _keep_observed_fields(observed, item)
+            shared_fields = _keep_captured_fields(captured, item)
             if shared_fields and matches(mark_unknown_values(shared_fields)):
                 candidates.append(position)
 
@@ -56,15 +55,15 @@ class TemplateView:
         return TemplateView(element, len(prop.path))
 
 
-def _keep_observed_fields(observed: Any, declared: Any) -> Any:
-    if isinstance(observed, Mapping) and isinstance(declared, Mapping):
+def _keep_captured_fields(captured: Any, declared: Any) -> Any:
+    if isinstance(captured, Mapping) and isinstance(declared, Mapping):
         return {
-            key: _keep_observed_fields(observed[key], value)
+            key: _keep_captured_fields(captured[key], value)
             for key, value in declared.items()
-            if key in observed
+            if key in captured
         }
-    if isinstance(observed, list) and isinstance(declared, list) and len(observed) == len(declared):
-        return list(map(_keep_observed_fields, observed, declared))
+    if isinstance(captured, list) and isinstance(declared, list) and len(captured) == len(declared):
+        return list(map(_keep_captured_fields, captured, declared))
     return declared
 
 

@@ -44,7 +44,7 @@ def find_contradictions(
 
     comparable = _drop_undeclared_attachments(record, template, actual)
     expected = mark_unknown_values(template)
-    result = compare(replace(record, observed=None), expected, mark_unknown_values(comparable), context)
+    result = compare(replace(record, cdkd_capture=None), expected, mark_unknown_values(comparable), context)
     changed_paths = [change.path for change in result.changes if _is_conclusive(record, change)]
     extra_paths = _iter_extra_entries(record, expected, actual)
     return [path for path in (*changed_paths, *extra_paths) if path[0] in candidates]

@@ -44,7 +44,7 @@ def add_unsafe_values(
     """
     if context.ignore_undeclared:
         return differences
-    if differences and record.observed is not None and record.properties:
+    if differences and record.cdkd_capture is not None and record.properties:
         unsafe_paths = _list_unsafe_captured_paths(record, baseline, context)
         differences = [
             item
@@ -63,7 +63,7 @@ def find_unsafe_values(
 
     A value inside a list is reported as the whole list.
     """
-    template_record = replace(record, observed=None)
+    template_record = replace(record, cdkd_capture=None)
 
     def find(state: ResourceState, template: Properties) -> Iterator[Difference]:
         differ = ResourceDiffer.from_record(state, template, context)

@@ -34,7 +34,7 @@ TEMPLATE_NORMALIZERS: Mapping[ComparisonKind, Callable[[str], str]] = {
 }
 """Normalizations for template baselines only.
 
-An observed baseline is already in AWS's format, so a format change there is a real edit.
+A capture is already in AWS's format, so a format change there is a real edit.
 """
 
 

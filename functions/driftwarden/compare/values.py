@@ -45,7 +45,8 @@ _NON_ASCII = re.compile(r"[^\x00-\x7f]+")
 def is_inactive_setting(prop: PropertyContext, actual: Any) -> bool:
     """Return whether the value is a false flag, a disabled object or enum, or the IPv4 default.
 
-    Services start returning such values when they launch a feature, so older observed baselines lack them.
+    Services start returning such values when they launch a feature, so older captures and snapshots lack
+    them.
 
     It does not apply to user-defined keys, or if the property is known to have another default.
     """

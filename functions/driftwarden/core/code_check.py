@@ -7,10 +7,10 @@ class CodeCheck(LenientModel):
     """What is known about the code of one function. Hashes have the format of `CodeSha256`.
 
     Attributes:
-        declaration: Digest of the `Code` property. The other fields apply only while it stays the same.
+        declaration: Hash of the `Code` property. The other fields apply only while it stays the same.
         live_hash: The package that was last checked, or "".
         expected_hash: The asset, or the last package that matched the inline text, or "".
-        files_digest: Digest of the files of that package, including those that CloudFormation adds.
+        files_digest: Hash of the files of that package, including those that CloudFormation adds.
         skipped_files: The names of those added files, which the template does not show. None if not known.
         was_modified: Whether the function changed between its deployment and the first check.
     """

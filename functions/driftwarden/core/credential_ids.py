@@ -1,4 +1,4 @@
-"""Digests for matching resources whose physical id is a credential, or a part of one."""
+"""Hashes for matching resources whose physical id is a credential, or a part of one."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _PREFIX: Final = "sha256-"
 
 
 def hash_credential_id(physical_id: str) -> str:
-    """Return a digest of the key at the end of a physical id or ARN. A digest is returned unchanged."""
+    """Return a hash of the key at the end of a physical id or ARN. A hash is returned unchanged."""
     key = re.split(r"[|/]", physical_id)[-1]
     if key.startswith(_PREFIX):
         return key

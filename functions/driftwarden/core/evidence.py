@@ -5,10 +5,6 @@ live value went back to 30, or the template now says 60, or the template's value
 anything. To tell these apart, a finding stores both sides: an `Expectation` for the expected value, and an
 `Observation` for the live one.
 
-Terms:
-    digest: A short hash without a key. It is only compared with the same digest from another scan.
-    capture: The live values that cdkd or a scanner recorded after a deploy, and that later scans expect.
-
 The finding history stores both classes.
 """
 
@@ -22,7 +18,7 @@ from driftwarden.core.severity import SeverityLevel
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Expectation:
-    """Digests of the sources of a finding's expected value. An empty digest means no value.
+    """Hashes of the sources of a finding's expected value. An empty hash means no value.
 
     Attributes:
         resource: The physical id.
@@ -60,13 +56,13 @@ class Observation:
 
     Attributes:
         hash: `{key id}:{HMAC}` of the resource, path and value under the snapshot's key, or "" without one.
-        parts: Digests of the redacted value or, for a list, of each unexpected element. They identify the
+        parts: Hashes of the redacted value or, for a list, of each unexpected element. They identify the
             edit in a later capture. None for a kind of finding that needs no such check, such as a deletion.
         expected: The expected value if it is a scalar and no secret, otherwise None.
         expected_hash: The expected value in the form of `hash`, or "" if it was not known.
         references: The properties that only name resources of the stack, or None. Reading the resource can
             need them: an inline policy is found through its `Roles`.
-        listed: For an addition, the digest of its redacted definition without the details.
+        listed: For an addition, the hash of its redacted definition without the details.
         lacks_details: The request for those details failed.
         provisioned_by: `cc-api` if the resource is read through Cloud Control, or `sdk` for its own service.
         built_in_level: The severity before a rule overrode it.

@@ -40,7 +40,7 @@ def compute_finding_key(stack: StackId, logical_id: str = "", path: str = "") ->
 
 def compute_finding_id(stack: StackId, logical_id: str, path: str) -> str:
     """Return a finding's id. The arguments are those of `compute_finding_key`."""
-    return f"{_digest_stack(stack)}-{compute_finding_key(stack, logical_id, path)[:_FINDING_DIGITS]}"
+    return f"{_hash_stack(stack)}-{compute_finding_key(stack, logical_id, path)[:_FINDING_DIGITS]}"
 
 
 def is_finding_id(text: str) -> bool:
@@ -87,7 +87,7 @@ def describe_unknown_id(text: str) -> str:
 
 def is_stack_of(finding_id: str, stack: StackId) -> bool:
     """Return whether the first part of an id identifies this stack."""
-    return finding_id.partition("-")[0] == _digest_stack(stack)
+    return finding_id.partition("-")[0] == _hash_stack(stack)
 
 
 def find_stack(
@@ -103,13 +103,13 @@ def find_stack(
         list_nested: Lists the stacks nested in one of them. Only the id's top-level stack is passed.
 
     Raises:
-        UsageError: The ids belong to several stacks, or several stacks have the same digest.
+        UsageError: The ids belong to several stacks, or several stacks have the same hash.
     """
-    digest, *others = {text.partition("-")[0] for text in ids}
+    stack_hash, *others = {text.partition("-")[0] for text in ids}
     if others:
         raise UsageError("These findings belong to different stacks. Name those of one stack at a time.")
-    related = {stack for stack in stacks if _digest_stack(stack)[:_ROOT_DIGITS] == digest[:_ROOT_DIGITS]}
-    if digest not in map(_digest_stack, related):
+    related = {stack for stack in stacks if _hash_stack(stack)[:_ROOT_DIGITS] == stack_hash[:_ROOT_DIGITS]}
+    if stack_hash not in map(_hash_stack, related):
         related = {nested for stack in related for nested in list_nested(stack)}
     matches = sorted(stack for stack in related if is_stack_of(ids[0], stack))
     if len(matches) > 1:
@@ -121,6 +121,6 @@ def find_stack(
 
 
 @lru_cache(maxsize=64)
-def _digest_stack(stack: StackId) -> str:
+def _hash_stack(stack: StackId) -> str:
     root = replace(stack, name=stack.ref.root.name)
     return compute_finding_key(root)[:_ROOT_DIGITS] + compute_finding_key(stack)[_ROOT_DIGITS:12]

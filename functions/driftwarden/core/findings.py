@@ -1,11 +1,4 @@
-"""The redacted result of a scan, and the decision about what counts as drift.
-
-Terms:
-- Capture: the values that AWS returned after a deploy, as the deploy tool cdkd recorded them.
-- Snapshot: the values that the template omits, as an earlier scan read them.
-- Suppressed: a finding that is listed, but is not drift. For example, a person has accepted it.
-- Gap: a value that was not compared, such as a password that AWS never returns.
-"""
+"""The redacted result of a scan, and the decision about what counts as drift."""
 
 from __future__ import annotations
 

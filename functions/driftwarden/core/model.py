@@ -1,11 +1,4 @@
-"""Immutable values passed through the pipeline: state -> read -> compare -> report.
-
-Terms:
-- cdkd: a tool that deploys CDK apps without CloudFormation. It keeps each stack's state in S3.
-- Record: the `ResourceState` of one resource. Its `properties` are the template's values.
-- Capture: the values that AWS returned after a deploy. A record has them in `observed`.
-- Baseline: the values that a scan expects. They are the capture, or else the template's.
-"""
+"""Immutable values passed through the pipeline: state -> read -> compare -> report."""
 
 from __future__ import annotations
 
@@ -146,10 +139,13 @@ class Provenance:
 class ResourceState:
     """One resource of a stack. `dependencies` are the logical ids that it depends on.
 
-    `template_paths` is set by a scan where it replaced an observed value with the template's.
+    `template_paths` is set by a scan where it replaced a captured value with the template's.
 
     Attributes:
         physical_id: The id in the form that the type's reader expects.
+        properties: The template's values.
+        cdkd_capture: `observedProperties` in cdkd's state. To compare with other values that AWS returned,
+            such as a snapshot's, a caller puts them here in a copy of the record.
         source_id: The id that CloudFormation reports. Empty for cdkd.
         id_error: Why the resource cannot be located. It is then neither read nor written.
         id_verified: Whether the form of the id is certain, so that "not found" means deleted.
@@ -164,7 +160,7 @@ class ResourceState:
             then explains no live value.
         is_retained: Whether a deployment that removes the resource from the stack leaves it in AWS.
         may_be_imported: Whether CloudFormation may have adopted the resource without applying `properties`.
-        schema_date: The date of the bundled schemas when the resource was captured, if a snapshot has it.
+        schema_date: The date of the bundled schemas when the snapshot's values were read, if it has any.
         provenance: By dynamic reference.
         no_echo_macs: cdkd's `noEchoValueMacs`, if any. They change when a deploy sends another NoEcho value.
         unsettled: The properties that a failed cdkd update may have changed.
@@ -176,7 +172,7 @@ class ResourceState:
     resource_type: str
     physical_id: str
     properties: Properties
-    observed: Properties | None = None
+    cdkd_capture: Properties | None = None
     attributes: Properties = field(default_factory=dict)
     provisioned_by: str = "sdk"
     baseline_refused: bool = False
@@ -212,15 +208,15 @@ class ResourceState:
 
     @property
     def baseline(self) -> Properties:
-        """The expected properties: those observed after the deploy, or else the template's."""
-        if self.observed is None:
+        """The expected properties: cdkd's capture, or else the template's."""
+        if self.cdkd_capture is None:
             return self.properties
-        return self.observed
+        return self.cdkd_capture
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ForeignResource(ResourceState):
-    """A resource that another stack declares. Credentials are masked and `observed` is None."""
+    """A resource that another stack declares. Credentials are masked and it has no capture."""
 
     stack: StackRef
     stack_revision: str = ""

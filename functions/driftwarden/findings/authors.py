@@ -14,13 +14,13 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.findings.author_wait import can_wait_for_author, is_record_late
-from driftwarden.findings.digests import identify_value
 from driftwarden.findings.edits import Author, AuthorState, Edit
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.findings.revisions import add_value
 from driftwarden.findings.sent import IN_DIGEST
+from driftwarden.findings.value_hashes import identify_value
 
 MAX_EDITS: Final = 10
 _LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="the setting `attribution` is off")

@@ -8,7 +8,6 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Suppression
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.digests import identify_value
 from driftwarden.findings.ends import find_end, find_managing_tool_change, get_suppression
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.model import (
@@ -21,6 +20,7 @@ from driftwarden.findings.parts import Closure
 from driftwarden.findings.revisions import (
     skip_end_alert,
 )
+from driftwarden.findings.value_hashes import identify_value
 
 
 def close_finding(finding: TrackedFinding, state: FindingState, now: str) -> TrackedFinding:

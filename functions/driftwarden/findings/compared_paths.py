@@ -1,8 +1,8 @@
 """Works out which declared paths of a resource a scan compared, and encodes them for the finding history.
 
-For each resource, the history has a digest per declared path, marked as compared or not. For example,
-`+1a2b3c-4d5e6f` has one path of each kind. Digests omit list indexes, because a deployment can reorder a
-list. A path was lost if its digest is now compared less often and uncompared more often, so neither a new
+For each resource, the history has a hash per declared path, marked as compared or not. For example,
+`+1a2b3c-4d5e6f` has one path of each kind. Hashes omit list indexes, because a deployment can reorder a
+list. A path was lost if its hash is now compared less often and uncompared more often, so neither a new
 declaration nor a removed one is a loss.
 """
 
@@ -69,22 +69,22 @@ def _iter_children(value: Any) -> Iterator[tuple[str | int, Any]]:
 
 
 def encode_coverage(record: ResourceState, gaps: Mapping[Path, str]) -> str:
-    """Return the marked digests of a resource's declared paths, optional reads and child collections."""
+    """Return the marked hashes of a resource's declared paths, optional reads and child collections."""
     undeclared = dict.fromkeys(select_reader(record).optional_properties)
     if parent := find_parent_type(record.resource_type):
         undeclared |= {collection.name: None for collection in parent.children}
 
-    marks = [_UNCOMPARED + _digest(path) for path in gaps]
+    marks = [_UNCOMPARED + _hash(path) for path in gaps]
     pending: list[tuple[Path, Any]] = [((), {**undeclared, **record.properties})]
     while pending:
         path, value = pending.pop()
         if path not in gaps:
-            marks.append(_COMPARED + _digest(path))
+            marks.append(_COMPARED + _hash(path))
             pending += (((*path, step), item) for step, item in _iter_children(value))
     return "".join(sorted(marks))
 
 
-def _digest(path: Path) -> str:
+def _hash(path: Path) -> str:
     """Return six hexadecimal digits for a path, in which all list indexes count as the same."""
     text = ".".join(to_wildcard_path(path))
     return f"{zlib.crc32(text.encode(errors='replace')) >> 8:06x}"
@@ -92,8 +92,8 @@ def _digest(path: Path) -> str:
 
 def is_no_longer_compared(path: Path, before: str, after: str) -> bool:
     """Return whether a path was lost between two results of `encode_coverage`."""
-    compared = _COMPARED + _digest(path)
-    uncompared = _UNCOMPARED + _digest(path)
+    compared = _COMPARED + _hash(path)
+    uncompared = _UNCOMPARED + _hash(path)
     has_fewer_compared = after.count(compared) < before.count(compared)
     has_more_uncompared = after.count(uncompared) > before.count(uncompared)
     return has_fewer_compared and has_more_uncompared

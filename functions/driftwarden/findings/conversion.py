@@ -13,8 +13,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import MAX_EXCERPT_LENGTH, format_excerpt_pair, shorten_middle
 from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.core.policy_copies import add_target, get_target
-from driftwarden.findings.digests import digest_live_value, identify_value
-from driftwarden.findings.gaps import digest_gaps
+from driftwarden.findings.gaps import hash_gaps
 from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
     NO_RESOURCE_TYPE,
@@ -24,7 +23,8 @@ from driftwarden.findings.model import (
     TrackedFinding,
 )
 from driftwarden.findings.parts import Assessment, ResourceNames, Timeline, TrackedEvidence, ValueDetails
-from driftwarden.findings.variants import digest_variant, list_other_accounts
+from driftwarden.findings.value_hashes import hash_shown_value, identify_value
+from driftwarden.findings.variants import hash_variant, list_other_accounts
 from driftwarden.reports.display import SIDES, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.narrowing import narrow_change
@@ -41,15 +41,15 @@ def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
     if document.error is not None:
         cause = document.error.error_class
         assessment = Assessment(rule=cause, release=__version__)
-        yield create_scan_health(SCAN_FAILURE_ID, digest=digest_live_value(cause), assessment=assessment)
+        yield create_scan_health(SCAN_FAILURE_ID, digest=hash_shown_value(cause), assessment=assessment)
         return
 
     if incomplete := list(filter(is_incomplete, document.resources)):
-        digest = digest_live_value([[resource.logical_id, resource.cause] for resource in incomplete])
+        causes_hash = hash_shown_value([[resource.logical_id, resource.cause] for resource in incomplete])
         yield create_scan_health(
             COVERAGE_GAP_ID,
-            digest=digest,
-            value=ValueDetails(variant=digest, gaps=digest_gaps(document.resources)),
+            digest=causes_hash,
+            value=ValueDetails(variant=causes_hash, gaps=hash_gaps(document.resources)),
             assessment=Assessment(release=__version__),
         )
 
@@ -76,7 +76,7 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
         value=ValueDetails(
             summary=summarize_finding(finding),
             excerpts=_build_excerpts(finding),
-            variant=digest_variant(finding, document),
+            variant=hash_variant(finding, document),
             other_accounts=list_other_accounts(finding, document.account),
         ),
         assessment=Assessment(
@@ -129,7 +129,7 @@ def _build_excerpts(finding: Finding) -> dict[str, str]:
 
 def start_revisions(key: str, document: ScanReport) -> Revisions:
     """Return the empty revisions of a finding that a scan adds to the history."""
-    return Revisions(id=digest_live_value([key, document.scan_id])[:12])
+    return Revisions(id=hash_shown_value([key, document.scan_id])[:12])
 
 
 def _create_finding(document: ScanReport, logical_id: str, path: str = "", **fields: Any) -> TrackedFinding:

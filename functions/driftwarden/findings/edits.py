@@ -29,9 +29,9 @@ class AuthorQuery:
         seen_at: When a scan first showed it.
         digests: Of a scalar's spellings, or of the scalars in a list or map. None of a masked value.
         is_removed: The property or element no longer exists.
-        key_parts: For a tag, a list element or a child: digests of what a request needs to name it.
-        added: Digests of the terms that the expected value lacks (see `queries.py`).
-        removed: If no term was added, digests of those that only the expected value has.
+        key_parts: For a tag, a list element or a child: hashes of what a request needs to name it.
+        added: Hashes of the terms that the expected value lacks (see `queries.py`).
+        removed: If no term was added, hashes of those that only the expected value has.
         is_policy: The terms are those of policy statements.
     """
 

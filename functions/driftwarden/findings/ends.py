@@ -13,9 +13,9 @@ from typing import Final
 from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.findings.digests import identify_value
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.model import END_REASONS, FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.value_hashes import identify_value
 
 _MAY_EXIST: Final = "it may still exist with this value, and is no longer scanned"
 _MATCHES_AGAIN: Final = FindingEnd(FindingState.RESOLVED)
@@ -167,7 +167,7 @@ def _is_unconfirmed_replacement(finding: TrackedFinding) -> bool:
 
     For example, a person sets a value, and a role that a rule trusts overwrites it. If event history lags,
     a scan records the role's value as a revision. The scan that confirms the role then sees an unchanged
-    digest, but must still end the person's finding as overwritten.
+    hash, but must still end the person's finding as overwritten.
     """
     revisions = finding.revisions
     last = revisions.find_edit(revisions.number)

@@ -1,8 +1,8 @@
 """Decides whether an incomplete scan is news.
 
-A gap is a value that was not compared. One finding stands for all gaps of a stack that the user can clear.
-A finding alerts again when its digest changes, so this one gets a new digest only if a gap is added. For
-example, a denied read of a bucket's policy is news even if the read of its analytics was denied before.
+One finding stands for all gaps of a stack that the user can clear. A finding alerts again when its hash
+changes, so this one gets a new hash only if a gap is added. For example, a denied read of a bucket's policy
+is news even if the read of its analytics was denied before.
 """
 
 from collections.abc import Iterable
@@ -11,28 +11,28 @@ from typing import Final
 
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult
-from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.value_hashes import hash_shown_value
 from driftwarden.reports.document import ScanReport
 
-_DIGEST_LENGTH: Final = 12
+_HASH_LENGTH: Final = 12
 _WHOLE_RESOURCE: Final = ()
 
 
-def digest_gaps(resources: Iterable[ResourceResult]) -> tuple[str, ...]:
-    """Return a digest for each path, or whole resource, that makes a scan incomplete."""
-    digests = set()
+def hash_gaps(resources: Iterable[ResourceResult]) -> tuple[str, ...]:
+    """Return a hash for each path, or whole resource, that makes a scan incomplete."""
+    hashes = set()
     for resource in filter(is_incomplete, resources):
         paths = [gap.path for gap in resource.gaps if gap.fixable and not gap.acknowledged_by]
         for path in paths or [_WHOLE_RESOURCE]:
-            digests.add(digest_live_value([resource.logical_id, *path])[:_DIGEST_LENGTH])
-    return tuple(sorted(digests))
+            hashes.add(hash_shown_value([resource.logical_id, *path])[:_HASH_LENGTH])
+    return tuple(sorted(hashes))
 
 
 def follow_gaps(
     previous: TrackedFinding | None, found: TrackedFinding, document: ScanReport
 ) -> TrackedFinding | None:
-    """Return the finding of an incomplete scan, with a new digest only if it has a new gap.
+    """Return the finding of an incomplete scan, with a new hash only if it has a new gap.
 
     Args:
         previous: The same finding in the history.
@@ -52,7 +52,7 @@ def follow_gaps(
         all_gaps = tuple(sorted({*previous.value.gaps, *found.value.gaps}))
         found = replace(found, value=replace(found.value, gaps=all_gaps))
 
-    # Alerts describe the last confirmed value, so keeping its digest prevents another alert.
+    # Alerts describe the last confirmed value, so keeping its hash prevents another alert.
     confirmed = previous.revisions.current
     if confirmed is None:
         return found
@@ -61,6 +61,6 @@ def follow_gaps(
     if document.during_deployment:
         # The new gaps may end with the deploy, so the next scan compares with the earlier ones.
         value = replace(found.value, gaps=previous.value.gaps)
-        return replace(found, digest=digest_live_value(found.value.gaps), value=value)
-    # The earlier digest is included, so that a gap which was cleared is news when it returns.
-    return replace(found, digest=digest_live_value([confirmed.digest, found.value.gaps]))
+        return replace(found, digest=hash_shown_value(found.value.gaps), value=value)
+    # The earlier hash is included, so that a gap which was cleared is news when it returns.
+    return replace(found, digest=hash_shown_value([confirmed.digest, found.value.gaps]))

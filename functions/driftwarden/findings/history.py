@@ -65,7 +65,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
         scanned_at: End of the last full scan.
         read_at: Start of the last scan that compared a resource, by logical id.
         recheck_at: When the listed side effects of a deployment must be checked again, or "".
-        rules: Descriptions of the rule file's rules for this stack, by digest; None until first read.
+        rules: Descriptions of the rule file's rules for this stack, by hash; None until first read.
         used_rules: Ids of the rules that matched in the stack (see `rules.py`).
         active_notices: Notices that the last scan reported. They are not alerted again while they last.
         state_uri: Where the stack's state was last read.

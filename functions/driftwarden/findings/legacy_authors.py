@@ -31,7 +31,7 @@ def _upgrade_finding(finding: dict[str, Any]) -> dict[str, Any]:
         author = _add_who(finding.get("author") or _UNCHECKED_AUTHOR, {**who})
         # A confirmed author has its own query for as long as a late record can withdraw it.
         if not is_final and author["state"] != "confirmed":
-            # The next scan adds the digests of the value, and repeats the lookup.
+            # The next scan adds the hashes of the value, and repeats the lookup.
             author.setdefault("query", {"after": finding.get("editedAfter", ""), "seenAt": finding["since"]})
         finding["author"] = author
 

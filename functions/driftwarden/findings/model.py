@@ -27,7 +27,7 @@ from driftwarden.findings.parts import (
     Attribution,
     Closure,
     Count,
-    Digest,
+    HexHash,
     ResourceNames,
     Timeline,
     TrackedEvidence,
@@ -97,7 +97,7 @@ class ConfirmedValue:
 
     revision: int
     level: SeverityLevel
-    digest: Digest
+    digest: HexHash
     rule: str = ""
     reason: str = ""
     seen_at: Timestamp
@@ -159,7 +159,7 @@ class TrackedFinding:
     state: FindingState
     kind: Kind = Kind.MODIFIED
     level: SeverityLevel
-    digest: Digest
+    digest: HexHash
     suppression: StoredSuppression | None = None
 
     resource: ResourceNames = field(default_factory=ResourceNames)

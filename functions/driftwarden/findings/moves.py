@@ -1,6 +1,6 @@
 """Carries a finding over when it gets another logical id, or when its path or value becomes masked.
 
-A finding's key is derived from its logical id and path, and its digest from its redacted value. Both can
+A finding's key is derived from its logical id and path, and its hash from its redacted value. Both can
 change while nothing changes in AWS, for example when a deploy turns a value into a secret. The scan
 recognizes such a finding, and names the stored one in `evidence.previous_key`. If a list is now reported
 by element, several findings name the same one.
@@ -12,18 +12,18 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.findings.digests import digest_live_value, has_redacted_value, identify_value
 from driftwarden.findings.handover import close_continued
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.revisions import restate_value
 from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.findings.value_hashes import has_redacted_value, hash_shown_value, identify_value
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.references import MASK
 
 
 def move_findings(history: FindingHistory, document: ScanReport) -> FindingHistory:
-    """Return the history with each finding under the key and digest that the report has for it.
+    """Return the history with each finding under the key and hash that the report has for it.
 
     A moved finding keeps its age and is not alerted again. Its old key is closed, for sinks and the log.
     """
@@ -40,7 +40,7 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
         note = f"it continues on {new.logical_id} under another id"
         findings[old.key] = close_continued(old, note, document.finished_at)
         for other in others:
-            revisions = replace(other.revisions, id=digest_live_value([other.key, old.revisions.id])[:12])
+            revisions = replace(other.revisions, id=hash_shown_value([other.key, old.revisions.id])[:12])
             moved[other.key] = replace(other, revisions=revisions)
             sent = _copy_last_alerts(sent, old.revisions.id, revisions.id)
     # A finding that kept its key replaces its closed copy.
@@ -110,7 +110,7 @@ def _move(finding: TrackedFinding, reported: Finding, document: ScanReport) -> T
 
 
 def _has_same_value(finding: TrackedFinding, reported: Finding) -> bool:
-    """Return whether the live value is unchanged, although a new key or mask may have changed its digest."""
+    """Return whether the live value is unchanged, although a new key or mask may have changed its hash."""
     evidence = reported.evidence
     if evidence is None:
         return False

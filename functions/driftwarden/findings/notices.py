@@ -4,7 +4,7 @@ A notice is pending until it is sent. It is active while scans keep reporting it
 critical finding. An active notice does not become pending again.
 
 A notice is news other than drift. One about a hidden finding is identified by its fingerprint, which is the
-finding's key and the digest of its value. Any other is identified by its message.
+finding's key and the hash of its value. Any other is identified by its message.
 """
 
 from __future__ import annotations

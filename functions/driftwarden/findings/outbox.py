@@ -4,7 +4,7 @@ The conditional write that saves a scan's result also saves its events and their
 retry or a concurrent scan can therefore delay an event, but cannot lose or repeat it.
 
 `FindingHistory.logged` has a marker for each finding, such as `opened high:2fa855 1`: its last logged status,
-its severity and digest, and how many authors were logged. A different marker means that an event is due.
+its severity and hash, and how many authors were logged. A different marker means that an event is due.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class _Marker:
     """What the log says about a finding. The fields are the three words of its stored text."""
 
     status: str
-    severity_and_digest: str
+    severity_and_hash: str
     author_count: str
 
     @classmethod
@@ -38,11 +38,11 @@ class _Marker:
     @classmethod
     def parse(cls, text: str) -> _Marker:
         status, _, rest = text.partition(" ")
-        severity_and_digest, _, author_count = rest.partition(" ")
-        return cls(status, severity_and_digest, author_count)
+        severity_and_hash, _, author_count = rest.partition(" ")
+        return cls(status, severity_and_hash, author_count)
 
     def format(self) -> str:
-        return f"{self.status} {self.severity_and_digest} {self.author_count}"
+        return f"{self.status} {self.severity_and_hash} {self.author_count}"
 
 
 def queue_events(history: FindingHistory, suppressed_before: Sequence[TrackedFinding] = ()) -> FindingHistory:
@@ -84,9 +84,9 @@ def _add_pending(history: FindingHistory, lines_by_day: Mapping[str, list[str]])
     pending = dict(history.pending_events)
     for day, lines in lines_by_day.items():
         body = "".join(lines)
-        # The digest keeps the name unique if the history, and with it the number, is lost.
-        digest = hashlib.sha256(body.encode()).hexdigest()[:16]
-        pending[f"{day}/{number:08}-{digest}"] = body
+        # The hash keeps the name unique if the history, and with it the number, is lost.
+        body_hash = hashlib.sha256(body.encode()).hexdigest()[:16]
+        pending[f"{day}/{number:08}-{body_hash}"] = body
     return history.model_copy(update={"pending_events": pending, "event_batches": number})
 
 
@@ -143,7 +143,7 @@ def _derive_events_since(last: _Marker, finding: TrackedFinding, now: str) -> It
     current = _Marker.from_finding(finding)
     status = _get_status(finding)
     is_same_status = last.status == current.status
-    if is_same_status and last.severity_and_digest == current.severity_and_digest:
+    if is_same_status and last.severity_and_hash == current.severity_and_hash:
         has_new_author = last.author_count != current.author_count and finding.attribution.who
         if status is EventType.OPENED and has_new_author:
             yield now, EventType.ATTRIBUTED

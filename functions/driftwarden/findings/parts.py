@@ -12,7 +12,7 @@ from driftwarden.core.json_model import Timestamp
 from driftwarden.findings.edits import Author
 from driftwarden.reports.records import Record
 
-Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
+HexHash = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
 Count = Annotated[int, Field(ge=0, lt=2**53)]
 
 
@@ -34,14 +34,14 @@ class ValueDetails:
             JSON. An absent value is omitted. Empty once the finding closed.
         variant: Hash of the path and the value without the resource's own names, to compare stacks.
         other_accounts: The first ids of other AWS accounts that only the live value names.
-        gaps: For an incomplete scan, a digest of each gap (see `gaps.py`).
+        gaps: For an incomplete scan, a hash of each gap (see `gaps.py`).
     """
 
     summary: str = ""
     excerpts: dict[str, str] = field(default_factory=dict)
-    variant: Digest = ""
+    variant: HexHash = ""
     other_accounts: tuple[str, ...] = ()
-    gaps: tuple[Digest, ...] = ()
+    gaps: tuple[HexHash, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,7 +123,7 @@ class Attribution:
         return self.author.earlier_writers
 
 
-def _validate_digests(expectation: Expectation) -> Expectation:
+def _validate_hashes(expectation: Expectation) -> Expectation:
     for item in fields(expectation):
         value = getattr(expectation, item.name)
         if isinstance(value, str) and not re.fullmatch("[0-9a-f]*", value):
@@ -139,7 +139,7 @@ class TrackedEvidence:
         from_snapshot: The finding was detected by comparing with a snapshot.
     """
 
-    expectation: Annotated[Expectation, Record(), AfterValidator(_validate_digests)] | None = None
+    expectation: Annotated[Expectation, Record(), AfterValidator(_validate_hashes)] | None = None
     observation: Annotated[Observation, Record()] | None = None
     from_snapshot: bool = False
 

@@ -1,7 +1,7 @@
 """Remembers the rules of a rule file, so that each added or removed rule is announced once.
 
 All scans that read the file share one `RuleRecord`, which names a rule by its id (`identify_rule`). Each
-stack's history also lists the rules for that stack, by digest (`digest_rule`). An id starts with the digest.
+stack's history also lists the rules for that stack, by hash (`hash_rule`). An id starts with the hash.
 """
 
 import hashlib
@@ -28,7 +28,7 @@ from driftwarden.secrets import MASK
 from driftwarden.secrets.credentials import mask_credentials
 
 IGNORE_EFFECT: Final = "ignore changes"
-_DIGEST_LENGTH: Final = 32
+_HASH_LENGTH: Final = 32
 
 
 class RuleRecord(FactRecord, AlertSettingsMixin):
@@ -39,7 +39,7 @@ class RuleRecord(FactRecord, AlertSettingsMixin):
         changed_at: When a scan first read these rules; "" until one has.
         rules: Redacted descriptions by rule id (see `identify_rule`).
         inherited: Ids of the rules that the file had when the record was created, and that no scan announced.
-        seen: The `digest_rule` of each rule that the record has had.
+        seen: The `hash_rule` of each rule that the record has had.
         paged_accounts: The entries of `trusted_accounts` whose first use has a notice.
         exclusions: The exclusions that a fleet has announced and not seen expire, with redacted reasons.
         invalid_etag: The ETag of the file while it is invalid.
@@ -63,7 +63,7 @@ class RuleRecord(FactRecord, AlertSettingsMixin):
     def find_changes(
         self, rules: Mapping[str, FileRule], history: FindingHistory | None
     ) -> tuple[list[str], dict[str, str]]:
-        """Return the ids of the new `rules`, and the descriptions of the removed ones by id or digest.
+        """Return the ids of the new `rules`, and the descriptions of the removed ones by id or hash.
 
         The `history` of the scanned stack reveals what changed before the record was created. The last
         matching severity override applies, so all of them are new if their order has changed.
@@ -83,7 +83,9 @@ class RuleRecord(FactRecord, AlertSettingsMixin):
         if history and history.rules:
             # A rule that only the stack remembers was removed before the record was created.
             known = set(self.add_seen(rules))
-            removed |= {digest: text for digest, text in history.rules.items() if digest not in known}
+            removed |= {
+                rule_hash: text for rule_hash, text in history.rules.items() if rule_hash not in known
+            }
         return added, removed
 
     def add_trust_notices(self, notices: Mapping[str, Notice]) -> Self:
@@ -95,8 +97,8 @@ class RuleRecord(FactRecord, AlertSettingsMixin):
         return record.add_notices(new.values())
 
     def add_seen(self, keys: Iterable[str]) -> list[str]:
-        """Return `seen` with the digests of these rule ids."""
-        return sorted({*self.seen, *(key[:_DIGEST_LENGTH] for key in keys)})
+        """Return `seen` with the hashes of these rule ids."""
+        return sorted({*self.seen, *(key[:_HASH_LENGTH] for key in keys)})
 
 
 def track_rules(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
@@ -111,7 +113,7 @@ def track_rules(history: FindingHistory, evidence: ScanEvidence) -> FindingHisto
         # A rule may still match a resource that this scan did not compare.
         used.update(history.used_rules)
 
-    texts = {digest_rule(rule): inputs.redactor.sanitize_text(describe_rule(rule)) for rule in rules}
+    texts = {hash_rule(rule): inputs.redactor.sanitize_text(describe_rule(rule)) for rule in rules}
     return history.model_copy(update={"rules": texts, "used_rules": sorted(used)})
 
 
@@ -132,7 +134,7 @@ def rate_removal(description: str) -> SeverityLevel:
 
 
 def _format_rule(rule: FileRule) -> str:
-    """Stored histories have digests of this text, so it must not change."""
+    """Stored histories have hashes of this text, so it must not change."""
     if isinstance(rule, TrustedAccount):
         return f"trust account {rule.account}"
 
@@ -152,16 +154,16 @@ def _format_rule(rule: FileRule) -> str:
     )
 
 
-def digest_rule(rule: FileRule) -> str:
+def hash_rule(rule: FileRule) -> str:
     """Return the key of a rule in a stack's finding history. It does not depend on the rule's `stack`."""
-    return hashlib.sha256(_format_rule(rule).encode()).hexdigest()[:_DIGEST_LENGTH]
+    return hashlib.sha256(_format_rule(rule).encode()).hexdigest()[:_HASH_LENGTH]
 
 
 def identify_rule(rule: FileRule) -> str:
-    """Return the id of a rule in its file: its `digest_rule`, followed by a digest of its `stack`."""
-    return digest_rule(rule) + hashlib.sha256(rule.stack.encode()).hexdigest()[:_DIGEST_LENGTH]
+    """Return the id of a rule in its file: its `hash_rule`, followed by a hash of its `stack`."""
+    return hash_rule(rule) + hashlib.sha256(rule.stack.encode()).hexdigest()[:_HASH_LENGTH]
 
 
 def _is_new_to_stack(rule: FileRule, history: FindingHistory) -> bool:
     applies = fnmatchcase(history.stack, rule.stack)
-    return applies and history.rules is not None and digest_rule(rule) not in history.rules
+    return applies and history.rules is not None and hash_rule(rule) not in history.rules

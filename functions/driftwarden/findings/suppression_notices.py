@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.digests import identify_value
+from driftwarden.findings.value_hashes import identify_value
 from driftwarden.reports.display import format_difference, format_location, format_suppression
 from driftwarden.reports.document import Notice, ScanReport
 

@@ -3,10 +3,10 @@
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.digests import identify_value
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.moves import move_findings
+from driftwarden.findings.value_hashes import identify_value
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import Notice, ScanReport
 

@@ -6,7 +6,7 @@ from typing import Final
 
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.truncate import format_json
-from driftwarden.findings.digests import digest_live_value
+from driftwarden.findings.value_hashes import hash_shown_value
 from driftwarden.reports.document import ScanReport
 
 _MAX_OTHER_ACCOUNTS: Final = 10
@@ -18,7 +18,7 @@ _ACCOUNT_ID: Final = re.compile(
 """An account or organization id. Matches in JSON text, where a number is no account id."""
 
 
-def digest_variant(finding: Finding, document: ScanReport) -> str:
+def hash_variant(finding: Finding, document: ScanReport) -> str:
     """Hash a finding's path and redacted live value, without the names of its resource and stack.
 
     The same edit then has the same hash in each stack, such as `Shop-logs` in Shop and `Blog-logs` in Blog.
@@ -33,7 +33,7 @@ def digest_variant(finding: Finding, document: ScanReport) -> str:
         if name in text:
             # Only where no letter or digit adjoins it: `Shop` in `Shop-logs`, but not in `Shopping`.
             text = re.sub(rf"(?<![^\W_]){re.escape(name)}(?![^\W_])", "*", text)
-    return digest_live_value(text)[:16]
+    return hash_shown_value(text)[:16]
 
 
 def list_other_accounts(finding: Finding, own: str) -> tuple[str, ...]:

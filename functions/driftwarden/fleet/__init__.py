@@ -1,6 +1,5 @@
 """Discovery, ownership and reporting for stacks across many accounts.
 
-A fleet is a set of stacks that Driftwarden discovers, as opposed to stacks that a configuration lists.
 Each run of a fleet goes through these modules:
 
 1. `sources` and `listing` list the stacks of each account.

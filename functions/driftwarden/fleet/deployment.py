@@ -1,8 +1,7 @@
 """Discovery of a Driftwarden deployment from its CloudFormation stacks.
 
-A deployment is one installation of Driftwarden. Its main stack has the buckets. One that was made from a
-configuration file also has dependent stacks, such as `Driftwarden-fleets` and `Driftwarden-scanners-3`. A
-listed stack is one that the configuration names, and a fleet is a set of stacks that it discovers.
+A deployment's main stack has the buckets. A deployment that was made from a configuration file also has
+dependent stacks, such as `Driftwarden-fleets` and `Driftwarden-scanners-3`.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, Usag
 from driftwarden.core.installation import TEMPLATE_REFUSAL, Installation
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.inventory import StackInventory
-from driftwarden.fleet.region_search import CloudFormationStack, describe_stack, find_main_stack
+from driftwarden.fleet.region_search import DescribedStack, describe_stack, find_main_stack
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 
@@ -93,10 +92,10 @@ class Deployment:
     """The stacks of a deployment. The default region of `clients` is the deployment's."""
 
     clients: Clients
-    main: CloudFormationStack
+    main: DescribedStack
 
     @cached_property
-    def dependents(self) -> tuple[CloudFormationStack, ...]:
+    def dependents(self) -> tuple[DescribedStack, ...]:
         """The scanner and fleet stacks. They are described by name, which needs no ListStacks.
 
         Raises:
@@ -106,12 +105,12 @@ class Deployment:
             return ()
         return (*self._describe_dependents(["fleets"]), *self._find_scanner_stacks())
 
-    def _find_scanner_stacks(self) -> list[CloudFormationStack]:
+    def _find_scanner_stacks(self) -> list[DescribedStack]:
         """Describe the initial scanner stacks, and then those that were split off, until none is found.
 
         When stack n is full, half of its scanners move to n + 10, later to n + 20, n + 40 and so on.
         """
-        found: list[CloudFormationStack] = []
+        found: list[DescribedStack] = []
         candidates = list(range(1, INITIAL_SCANNER_STACKS + 1))
         distance = INITIAL_SCANNER_STACKS
         while added := self._describe_dependents(f"scanners-{number}" for number in candidates):
@@ -121,7 +120,7 @@ class Deployment:
             distance *= 2
         return found
 
-    def _describe_dependents(self, suffixes: Iterable[str]) -> list[CloudFormationStack]:
+    def _describe_dependents(self, suffixes: Iterable[str]) -> list[DescribedStack]:
         describe = partial(describe_stack, self.clients.retrying_client("cloudformation"))
         with translate_aws_errors(f"describe the stacks of {self.main.name}"):
             stacks = map_concurrently(describe, (f"{self.main.name}-{suffix}" for suffix in suffixes), 5)
@@ -129,7 +128,7 @@ class Deployment:
             return [stack for stack in stacks if stack and stack.is_standalone and not stack.has_buckets]
 
     @property
-    def stacks(self) -> tuple[CloudFormationStack, ...]:
+    def stacks(self) -> tuple[DescribedStack, ...]:
         """All stacks, in an order in which they can be deleted."""
         return (*self.dependents, self.main)
 

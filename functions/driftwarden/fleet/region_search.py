@@ -27,7 +27,7 @@ from driftwarden.state.cloudformation.api import is_missing_stack
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CloudFormationStack:
+class DescribedStack:
     """The relevant fields of a DescribeStacks entry."""
 
     name: str
@@ -65,7 +65,7 @@ class CloudFormationStack:
 class _SearchResult:
     """The main stacks that were found, and the requests that failed, by region."""
 
-    stacks: dict[str, CloudFormationStack]
+    stacks: dict[str, DescribedStack]
     errors: dict[str, Exception]
 
     @property
@@ -89,7 +89,7 @@ class _SearchResult:
         return None
 
 
-def find_main_stack(clients: Clients, name: str, *, trusts_absence: bool) -> tuple[str, CloudFormationStack]:
+def find_main_stack(clients: Clients, name: str, *, trusts_absence: bool) -> tuple[str, DescribedStack]:
     """Return the region and the stack, and cache that region. Raises like `find_deployment`.
 
     The caller's region and the cached one are searched first. All other enabled regions follow, unless:
@@ -171,7 +171,7 @@ def _build_not_found_error(clients: Clients, name: str, found: _SearchResult) ->
     return DeploymentNotFound(f"{message}. Check the account and --deployment.")
 
 
-def describe_stack(client: Any, name: str) -> CloudFormationStack | None:
+def describe_stack(client: Any, name: str) -> DescribedStack | None:
     """Return a stack, or None if it does not exist. Raises botocore's errors."""
     try:
         stack = client.describe_stacks(StackName=name)["Stacks"][0]
@@ -181,7 +181,7 @@ def describe_stack(client: Any, name: str) -> CloudFormationStack | None:
         raise
     if stack["StackStatus"] == "DELETE_COMPLETE":
         return None
-    return CloudFormationStack(
+    return DescribedStack(
         name=stack["StackName"],
         status=stack["StackStatus"],
         description=stack.get("Description", ""),

@@ -12,7 +12,7 @@ Step Functions is the source of truth for a request. Each Lambda function verifi
        |-- requester: `revert` cancel  --> Cancelled
        |-- timeout                     --> Expired
        |-- administrator: stop         --> reported through EventBridge; no further work is done
-       v approver: `decide` approve: the recorder stores the decision and sends its digest with the task token
+       v approver: `decide` approve: the recorder stores the decision and sends its hash with the task token
     Execute (executor: checks the plan and the decision against the execution's input)
        |-- all findings have ended     --> nothing is written, and the run ends as Expired (see `expiry`)
        |-- stack is locked             --> NotifyWaiting --> ExecuteAfterUnlock, for about an hour

@@ -21,14 +21,14 @@ from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
     PlanDocument,
-    ResourceResult,
+    ResourceRevertResult,
     RunOutcome,
     Verification,
 )
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import build_already_decided_error, validate_plan
 from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference
-from driftwarden.remediation.model.digest import compute_digest
+from driftwarden.remediation.model.hashes import compute_hash
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -191,21 +191,21 @@ class AuditStore:
                 self.get_decision(decision.plan_id, decision.number) or decision
             )
 
-    def put_initial_result(self, result: ResourceResult) -> None:
+    def put_initial_result(self, result: ResourceRevertResult) -> None:
         """Record that a resource's revert has started, unless it already has a result."""
         self._put_if_absent(_build_key_for_result(result), result)
 
-    def put_final_result(self, result: ResourceResult) -> None:
+    def put_final_result(self, result: ResourceRevertResult) -> None:
         """Store a resource's final result, overwriting any earlier one."""
         self._bucket.rewrite(_build_key_for_result(result), result)
 
-    def get_results(self, decision: Decision) -> dict[str, ResourceResult]:
+    def get_results(self, decision: Decision) -> dict[str, ResourceRevertResult]:
         """Return the stored results of the approved resources, keyed by logical id."""
         ref = decision.ref
         plan_id = decision.plan_id
         number = decision.number
         stored = {
-            name: self._get(keys.build_result_key(ref, plan_id, number, name), ResourceResult)
+            name: self._get(keys.build_result_key(ref, plan_id, number, name), ResourceRevertResult)
             for name in decision.logical_ids
         }
         return {name: result for name, result in stored.items() if result is not None}
@@ -275,10 +275,10 @@ class AuditStore:
         return (entry["Key"] for entry in self._bucket.list_objects(prefix))
 
 
-def compute_decision_digest(decision: Decision) -> str:
-    """Return the digest that Step Functions carries to detect tampering with the stored decision."""
-    return compute_digest(decision.to_dict())
+def compute_decision_hash(decision: Decision) -> str:
+    """Return the hash that Step Functions carries to detect tampering with the stored decision."""
+    return compute_hash(decision.to_dict())
 
 
-def _build_key_for_result(result: ResourceResult) -> str:
+def _build_key_for_result(result: ResourceRevertResult) -> str:
     return keys.build_result_key(result.ref, result.plan_id, result.number, result.logical_id)

@@ -110,7 +110,7 @@ class Decision(_RunDocument):
         return sorted({*self.resources, *self.removals})
 
 
-class ResourceResult(_RunDocument):
+class ResourceRevertResult(_RunDocument):
     """The result of reverting one resource. `remaining` lists the properties that still differ.
 
     Stored at `results/{stack}/{region}/{planId}/{number}/{logicalId}.json`.
@@ -187,7 +187,7 @@ class RunOutcome(_StackDocument):
     requested_by: str | None
     reason: str
     decision: Decision | None
-    results: list[ResourceResult]
+    results: list[ResourceRevertResult]
     verification: Verification | None
     error: str | None
     requester: str | None = None

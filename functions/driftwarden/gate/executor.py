@@ -15,7 +15,7 @@ from driftwarden.core.errors import GateError, PlanMismatch
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.property_paths import overlaps
 from driftwarden.gate.audit_store import AuditStore
-from driftwarden.gate.documents import SHORT_ID_LENGTH, Decision, PlanDocument, ResourceResult
+from driftwarden.gate.documents import SHORT_ID_LENGTH, Decision, PlanDocument, ResourceRevertResult
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.revalidation import Revalidator
 from driftwarden.gate.rules import PlanEntry
@@ -45,7 +45,7 @@ class PlanExecutor:
     before_batch: Callable[[], None]
     """Called before each batch of resources. It raises to stop the revert."""
 
-    def execute(self) -> list[ResourceResult]:
+    def execute(self) -> list[ResourceRevertResult]:
         """Revert the approved resources, storing each result as it completes.
 
         Resources that an earlier call finished are skipped, so the call is safe to retry after any error.
@@ -76,7 +76,9 @@ class PlanExecutor:
             self._execute_jobs(approved, previous_results)
         return sorted(self.audit_store.get_results(decision).values(), key=lambda result: result.logical_id)
 
-    def _execute_jobs(self, approved: list[RevertJob], previous_results: dict[str, ResourceResult]) -> None:
+    def _execute_jobs(
+        self, approved: list[RevertJob], previous_results: dict[str, ResourceRevertResult]
+    ) -> None:
         plan = self.plan
         if previous_results:
             self.stack.check_unlocked()
@@ -155,9 +157,9 @@ class PlanExecutor:
         details = {"remaining": remaining, "is_partial": is_partial, "follow_ups": [*result.follow_ups]}
         self.audit_store.put_final_result(document.model_copy(update=details))
 
-    def _build_result(self, job: RevertJob, status: RevertStatus, reason: str) -> ResourceResult:
+    def _build_result(self, job: RevertJob, status: RevertStatus, reason: str) -> ResourceRevertResult:
         """Build a result document with a redacted reason."""
-        return ResourceResult(
+        return ResourceRevertResult(
             **self.decision.run_fields,
             logical_id=job.logical_id,
             type=job.resource_type,
@@ -177,5 +179,5 @@ def _sort_jobs(jobs: list[RevertJob], plan: PlanContent, scan: StackScanDetails)
     return sorted(jobs, key=lambda job: order.index(job.logical_id))
 
 
-def _is_finished(previous_results: dict[str, ResourceResult], name: str) -> bool:
+def _is_finished(previous_results: dict[str, ResourceRevertResult], name: str) -> bool:
     return name in previous_results and previous_results[name].status is not RevertStatus.STARTED

@@ -20,8 +20,8 @@ def build_approval_prefix(plan_id: str) -> str:
 
 def build_approval_key(plan_id: str, number: int, task_token: str) -> str:
     """Return the key of an approval request. Each retry has a new task token and therefore a new key."""
-    token_digest = hashlib.sha256(task_token.encode()).hexdigest()[:16]
-    return f"{build_approval_prefix(plan_id)}{number}-{token_digest}.json"
+    token_hash = hashlib.sha256(task_token.encode()).hexdigest()[:16]
+    return f"{build_approval_prefix(plan_id)}{number}-{token_hash}.json"
 
 
 def build_decision_key(plan_id: str, number: int) -> str:
@@ -36,8 +36,8 @@ def build_vote_prefix(plan_id: str, number: int) -> str:
 
 def build_vote_key(plan_id: str, number: int, execution: str) -> str:
     """Return the key of the approval given by one `decide` execution."""
-    token_digest = hashlib.sha256(execution.encode()).hexdigest()[:32]
-    return f"{build_vote_prefix(plan_id, number)}{token_digest}.json"
+    token_hash = hashlib.sha256(execution.encode()).hexdigest()[:32]
+    return f"{build_vote_prefix(plan_id, number)}{token_hash}.json"
 
 
 def build_result_key(ref: StackRef, plan_id: str, number: int, logical_id: str) -> str:

@@ -24,7 +24,7 @@ from driftwarden.remediation.model.plan import PlanContent, PlannedResource
 _KEY_BYTES: Final = 32
 
 
-class MaskedValueDigests(JsonModel):
+class MaskedValueHashes(JsonModel):
     """An HMAC for each plan entry that overwrites a masked value, and the encrypted key in base64.
 
     Approvers see this next to the summary, so the patterns allow no text that could mislead them.
@@ -34,8 +34,8 @@ class MaskedValueDigests(JsonModel):
     digests: tuple[Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")], ...] = ()
 
 
-def digest_masked_values(plan: PlanContent, clients: Clients, key_arn: str | None) -> MaskedValueDigests:
-    """Digest the masked values of a plan that this process created. Without a key, none can be reverted.
+def hash_masked_values(plan: PlanContent, clients: Clients, key_arn: str | None) -> MaskedValueHashes:
+    """Hash the masked values of a plan that this process created. Without a key, none can be reverted.
 
     Raises:
         ServiceUnavailableError: kms:GenerateDataKey failed.
@@ -43,16 +43,16 @@ def digest_masked_values(plan: PlanContent, clients: Clients, key_arn: str | Non
     entries: list[PlanEntry] = [*plan.resources, *plan.removals]
     messages = list(filter(None, map(_describe_values, entries)))
     if not (messages and key_arn):
-        return MaskedValueDigests()
+        return MaskedValueHashes()
     response = _call_kms(clients, "generate_data_key", plan.id, KeyId=key_arn, NumberOfBytes=_KEY_BYTES)
-    return MaskedValueDigests(
+    return MaskedValueHashes(
         key=b64encode(response["CiphertextBlob"]).decode(),
         digests=tuple(_compute_hmac(response["Plaintext"], text) for text in messages),
     )
 
 
 def load_masked_value_check(
-    stored: MaskedValueDigests, plan_id: str, clients: Clients
+    stored: MaskedValueHashes, plan_id: str, clients: Clients
 ) -> Callable[[PlanEntry], bool]:
     """Return a test of whether an entry of a fresh plan overwrites only the masked values of the request.
 
@@ -76,12 +76,12 @@ def load_masked_value_check(
 def _describe_values(entry: PlanEntry) -> str:
     """Return the text whose HMAC stands for an entry's masked values, or "" if it has none."""
     if isinstance(entry, PlannedResource):
-        digests = [change.masked_digest for change in entry.changes]
+        hashes = [change.masked_hash for change in entry.changes]
     else:
-        digests = [removal.masked_digest for removal in entry.items]
-    if not any(digests):
+        hashes = [removal.masked_hash for removal in entry.items]
+    if not any(hashes):
         return ""
-    return " ".join((entry.logical_id, *digests))
+    return " ".join((entry.logical_id, *hashes))
 
 
 def _compute_hmac(key: bytes, text: str) -> str:

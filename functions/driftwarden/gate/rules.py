@@ -24,7 +24,7 @@ PlanEntry: TypeAlias = PlannedResource | RemovableResource
 
 
 def build_plan_document(content: PlanContent, *, now: datetime) -> PlanDocument:
-    """Wrap a plan in a document whose id is the digest of its content."""
+    """Wrap a plan in a document whose id is the hash of its content."""
     return PlanDocument(
         schema_version=SCHEMA_VERSION,
         plan_id=content.id,

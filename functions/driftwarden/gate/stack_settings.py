@@ -107,7 +107,7 @@ class RevertibleStack:
     def _create_update_clients(self, account: str, record: ResourceState, live: Properties) -> Clients:
         """Return clients that may update only one resource."""
         scope = ArnScope(partition=get_partition(self.ref.region), region=self.ref.region, account=account)
-        policy = build_session_policy(replace(record, observed=live), scope, self.grants.extra_actions)
+        policy = build_session_policy(replace(record, cdkd_capture=live), scope, self.grants.extra_actions)
         return self._assume(self.writer_arn, ("revert", self.ref.name, record.logical_id), policy)
 
     def _create_removal_clients(

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from driftwarden.core.answer import YES, Answer
 from driftwarden.gate.documents import (
     Decision,
-    ResourceResult,
+    ResourceRevertResult,
     RunStatus,
     Verification,
     VerificationStatus,
@@ -75,8 +75,8 @@ def verify_resources(
 
 
 def reconcile_results(
-    results: Sequence[ResourceResult], verification: Verification
-) -> tuple[list[ResourceResult], Verification]:
+    results: Sequence[ResourceRevertResult], verification: Verification
+) -> tuple[list[ResourceRevertResult], Verification]:
     """Update the executor's results with what the later rescan found.
 
     1. REVERTED becomes UNCONFIRMED if the rescan read the earlier values again (`stale_paths`). SQS can
@@ -106,7 +106,7 @@ def reconcile_results(
     return settled, verification.model_copy(update={"still_drifted": drift})
 
 
-def _confirm_result(result: ResourceResult, verification: Verification) -> ResourceResult:
+def _confirm_result(result: ResourceRevertResult, verification: Verification) -> ResourceRevertResult:
     name = result.logical_id
     drifted_paths = {entry.path for entry in verification.still_drifted if entry.logical_id == name}
     is_deleted = "" in drifted_paths  # The finding of a deleted resource has no path.
@@ -120,7 +120,7 @@ def _confirm_result(result: ResourceResult, verification: Verification) -> Resou
 
 
 def determine_run_status(
-    decision: Decision, results: Sequence[ResourceResult], verification: Verification | None
+    decision: Decision, results: Sequence[ResourceRevertResult], verification: Verification | None
 ) -> RunStatus:
     """Return REVERTED if all approved resources were reverted and verified.
 

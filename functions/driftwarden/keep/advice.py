@@ -18,7 +18,7 @@ from driftwarden.core.model import ABSENT, SourceKind, StackState
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
 from driftwarden.keep.construct_placeholders import insert_construct_paths
 from driftwarden.keep.declared_values import find_unset_block, to_declared_value
-from driftwarden.keep.merge import ValueMerger
+from driftwarden.keep.merge import DeclarationMerger
 from driftwarden.keep.pairing import wrap_in_list
 from driftwarden.resources.registry import list_watched_names
 from driftwarden.resources.schema import get_schema
@@ -48,7 +48,7 @@ def advise(
 
     old = try_parse_json(finding.expected)
     if isinstance(old, Mapping | list) and value is not ABSENT:
-        merger = ValueMerger(result.record, result.live or {}, scanner.context)
+        merger = DeclarationMerger(result.record, result.live or {}, scanner.context)
         new = merger.merge(get_property(finding.resource_type, finding.path), old, value)
         parts = {"add": _subtract(new, old), "remove": _subtract(old, new)}
         if changes := {key: part for key, part in parts.items() if part is not ABSENT}:

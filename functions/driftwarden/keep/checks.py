@@ -18,11 +18,11 @@ from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, Sour
 from driftwarden.core.property_paths import is_within, iter_leaves, overlaps
 from driftwarden.keep.changes import allows_replacement, requires_replacement
 from driftwarden.keep.declarations import DeclarationComparer
-from driftwarden.keep.draft import Draft
-from driftwarden.keep.eligibility import Candidate, build_replacement_refusal
+from driftwarden.keep.draft import TemplateDraft
+from driftwarden.keep.eligibility import KeepCandidate, build_replacement_refusal
 from driftwarden.keep.pairing import normalize
 from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.text import Edit
+from driftwarden.keep.text import TemplateEdit
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import get_schema
 
@@ -47,7 +47,7 @@ class PropertyLocation(NamedTuple):
         return ("Resources", self.logical_id, "Properties", *self.path)
 
 
-def check_directly_declared(record: ResourceState, item: Candidate) -> None:
+def check_directly_declared(record: ResourceState, item: KeepCandidate) -> None:
     """Refuse a property whose value comes from AWS or from another property, such as a document in S3."""
     name = str(item.difference.path[0])
     is_declared = name in record.properties
@@ -71,7 +71,7 @@ def check_directly_declared(record: ResourceState, item: Candidate) -> None:
             )
 
 
-def check_no_undeployed_change(draft: Draft, deployed: ResourceState, path: Path) -> None:
+def check_no_undeployed_change(draft: TemplateDraft, deployed: ResourceState, path: Path) -> None:
     """Refuse to overwrite a change that the user has made in the file, but not deployed."""
     in_file = draft.resolve(deployed)
     old = normalize(get_element(deployed.resource_type, deployed.properties, path))
@@ -82,7 +82,7 @@ def check_no_undeployed_change(draft: Draft, deployed: ResourceState, path: Path
         raise Refusal(f"The file has an undeployed change of {format_path(path)}", "Choose a value by hand")
 
 
-def check_anchors(before: Draft, after: Draft, edits: Sequence[Edit]) -> None:
+def check_anchors(before: TemplateDraft, after: TemplateDraft, edits: Sequence[TemplateEdit]) -> None:
     """Refuse if a YAML anchor also changes what only other stacks read, such as another mapping entry."""
     edited = []
     for edit in edits:
@@ -125,7 +125,9 @@ def check_schema(before: ResourceState, after: ResourceState) -> None:
             raise Refusal(f"The patch would violate the registry schema: {violation}")
 
 
-def check_side_effects(before: Draft, after: Draft, edited: Sequence[PropertyLocation]) -> list[str]:
+def check_side_effects(
+    before: TemplateDraft, after: TemplateDraft, edited: Sequence[PropertyLocation]
+) -> list[str]:
     """Refuse if anything but `edited` changes. What SAM derives from those only gets a note."""
     edited_paths = [location.template_path for location in edited]
     side_effects = [path for path in before.list_changes(after) if not overlaps(path, edited_paths)]

@@ -22,7 +22,7 @@ from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import TemplateResolver
 
 
-class Draft:
+class TemplateDraft:
     """A template's text and the parameters that the deployment must change. Contains secrets.
 
     Attributes:
@@ -81,7 +81,7 @@ class Draft:
             has_lossy_text=False,
         )
 
-    def list_changes(self, other: Draft) -> list[Path]:
+    def list_changes(self, other: TemplateDraft) -> list[Path]:
         """Return the paths in `template` at which an expression, or anything that it reads, differs."""
         own = self._traces
         others = other._traces

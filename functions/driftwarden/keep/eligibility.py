@@ -30,7 +30,7 @@ _VARIABLE_PATH: Final = re.compile(r"(?i)(Variables?|DefaultArguments|OptionSett
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
-class Candidate:
+class KeepCandidate:
     """A finding with its real values.
 
     Attributes:
@@ -47,7 +47,7 @@ class Candidate:
     is_selected: bool
     is_named: bool
 
-    def has_same_resource(self, other: Candidate) -> bool:
+    def has_same_resource(self, other: KeepCandidate) -> bool:
         """Return whether both findings belong to one resource."""
         return self.result is other.result
 
@@ -86,7 +86,7 @@ def check_stack(state: StackState) -> None:
         raise Refusal("The stack belongs to Driftwarden", "Change its configuration and deploy it again")
 
 
-def check_candidate(item: Candidate) -> None:
+def check_candidate(item: KeepCandidate) -> None:
     """Raise Refusal if a finding must not be kept, in a template or in a program.
 
     If several reasons apply, the user sees the first.
@@ -113,7 +113,7 @@ def check_candidate(item: Candidate) -> None:
     _check_declarable(item)
 
 
-def _check_declarable(item: Candidate) -> None:
+def _check_declarable(item: KeepCandidate) -> None:
     """Raise Refusal if the resource's declaration cannot be changed to the live value."""
     finding = item.finding
     difference = item.difference
@@ -132,7 +132,7 @@ def _check_declarable(item: Candidate) -> None:
         raise Refusal("No property of the resource declares this value", "Accept or revert the change")
 
 
-def check_variables(item: Candidate, remove_identifiers: Callable[[str], str]) -> None:
+def check_variables(item: KeepCandidate, remove_identifiers: Callable[[str], str]) -> None:
     """Raise Refusal for a new opaque value of an environment variable, unless `--only` names the finding.
 
     Reports mask only what is probably a credential. A file goes into git, so here a doubt is enough.
@@ -156,7 +156,7 @@ def build_replacement_refusal() -> Refusal:
     return Refusal("Changing this property in the template would replace the resource", step)
 
 
-def build_dependency_refusal(other: Candidate) -> Refusal:
+def build_dependency_refusal(other: KeepCandidate) -> Refusal:
     """Return the refusal of a finding that cannot be kept without `other`."""
     reason = f"It may depend on {format_path(other.finding.path)}, which is not kept"
     return Refusal(reason, "Keep or revert that finding first, or select an independent one with --only")

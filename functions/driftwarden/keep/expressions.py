@@ -19,13 +19,13 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.keep.draft import Draft
+from driftwarden.keep.draft import TemplateDraft
 from driftwarden.keep.expression_inputs import list_inputs
 from driftwarden.keep.list_plan import Element, order_list_edits, plan_list_change
 from driftwarden.keep.pairing import normalize
 from driftwarden.keep.parameters import check_credential_name, format_parameter_value
 from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.text import Edit, TemplateText
+from driftwarden.keep.text import TemplateEdit, TemplateText
 from driftwarden.secrets.entropy import is_opaque
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.functions import to_text
@@ -48,10 +48,10 @@ class ExpressionEditor:
         notes: What the user should know about the edits.
     """
 
-    def __init__(self, draft: Draft, build_expression: Callable[[Any, Any], Any]) -> None:
+    def __init__(self, draft: TemplateDraft, build_expression: Callable[[Any, Any], Any]) -> None:
         self._draft = draft
         self._build_expression = build_expression
-        self.edits: list[Edit] = []
+        self.edits: list[TemplateEdit] = []
         self.parameters: dict[str, str] = {}
         self.notes: list[str] = []
 
@@ -111,7 +111,7 @@ class ExpressionEditor:
         """Remove or empty a value. Inactive branches in it stay, because other stacks need them."""
         has_conditional_members = not is_function(expression) and "Fn::If" in list_inputs(expression)
         if not has_conditional_members:
-            self.edits.append(Edit(path, new))
+            self.edits.append(TemplateEdit(path, new))
         elif isinstance(expression, list):
             self._change_list(path, expression, old, [])
         else:
@@ -120,7 +120,7 @@ class ExpressionEditor:
     def _convert_to_list(self, path: Path, expression: Any, old: Any, new: list[Any]) -> None:
         """Turn a single value, such as a policy's only statement, into a list."""
         if isinstance(old, Mapping):
-            self.edits.append(Edit(path, [expression], "wrap"))
+            self.edits.append(TemplateEdit(path, [expression], "wrap"))
             self._change_list(path, [expression], [old], new)
             return
 
@@ -130,7 +130,7 @@ class ExpressionEditor:
                 elements.append(expression)
             else:
                 elements.append(self._to_expression(value))
-        self.edits.append(Edit(path, elements))
+        self.edits.append(TemplateEdit(path, elements))
 
     def _replace_whole_value(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         if is_hidden(old):
@@ -148,7 +148,7 @@ class ExpressionEditor:
             written = to_text(new)  # A quoted number stays quoted.
         else:
             written = self._to_expression(new, expression)
-        self.edits.append(Edit(path, written))
+        self.edits.append(TemplateEdit(path, written))
 
     def _to_expression(self, value: Any, old_expression: Any = None) -> Any:
         if is_hidden(value):
@@ -164,7 +164,7 @@ class ExpressionEditor:
         path = (*path, "Fn::If", index)
         branch = arguments[index]
         if new is ABSENT and not _is_call(branch, "Fn::If"):
-            self.edits.append(Edit(path, _NO_VALUE))
+            self.edits.append(TemplateEdit(path, _NO_VALUE))
         else:
             self.change(path, branch, old, new)
 
@@ -198,7 +198,7 @@ class ExpressionEditor:
         """Write a new expression in place of one that has no single input to change, such as `Fn::Join`."""
         _check_function_replaceable(expression, old)
         written = self._to_expression(new, expression)
-        self.edits.append(Edit(path, written))
+        self.edits.append(TemplateEdit(path, written))
 
         lost_inputs = [name for name in list_inputs(expression) if name not in list_inputs(written)]
         if names := [name for name in lost_inputs if name in self._draft.source.parameters]:
@@ -235,14 +235,14 @@ class ExpressionEditor:
                 written = elements[old.index(value)].expression
             else:
                 written = self._to_expression(value, old_expression)
-            insertions.append(Edit((*path, position), written, "insert"))
+            insertions.append(TemplateEdit((*path, position), written, "insert"))
 
         removals = []
         for element in plan.removed:
             if _is_call(element.expression, "Fn::If"):  # It loses only this stack's branch.
                 self.change((*path, element.position), element.expression, element.value, ABSENT)
             else:
-                removals.append(Edit((*path, element.position), ABSENT))
+                removals.append(TemplateEdit((*path, element.position), ABSENT))
         self.edits.extend(order_list_edits(removals, insertions))
 
     def _list_elements(self, expressions: list[Any], values: list[Any]) -> list[Element]:

@@ -13,8 +13,8 @@ from dataclasses import dataclass, replace
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Path
 from driftwarden.core.property_paths import overlaps
-from driftwarden.keep.eligibility import Candidate, build_dependency_refusal
-from driftwarden.keep.patch import Patch, Patcher
+from driftwarden.keep.eligibility import KeepCandidate, build_dependency_refusal
+from driftwarden.keep.patch import Patcher, TemplatePatch
 from driftwarden.keep.refusal import Refusal
 from driftwarden.state.template.parser import TemplateError
 
@@ -23,35 +23,35 @@ from driftwarden.state.template.parser import TemplateError
 class Progress:
     """The result so far. A finding is kept in `patch`, or refused, or still undecided."""
 
-    patch: Patch
-    refused: Mapping[Candidate, Refusal]
-    undecided: Sequence[Candidate]
+    patch: TemplatePatch
+    refused: Mapping[KeepCandidate, Refusal]
+    undecided: Sequence[KeepCandidate]
 
-    def with_kept(self, items: Sequence[Candidate], patch: Patch) -> Progress:
+    def with_kept(self, items: Sequence[KeepCandidate], patch: TemplatePatch) -> Progress:
         """Return the result once `patch` has these findings too."""
         return replace(self, patch=patch, undecided=self.list_undecided_except(items))
 
-    def with_refused(self, items: Sequence[Candidate], refusal: Refusal) -> Progress:
+    def with_refused(self, items: Sequence[KeepCandidate], refusal: Refusal) -> Progress:
         """Return the result once these findings are refused. One that is already decided stays as it is."""
         added = {item: refusal for item in items if item in self.undecided}
         return replace(self, refused={**self.refused, **added}, undecided=self.list_undecided_except(items))
 
-    def list_undecided_except(self, items: Sequence[Candidate]) -> list[Candidate]:
+    def list_undecided_except(self, items: Sequence[KeepCandidate]) -> list[KeepCandidate]:
         """Return the undecided findings other than these."""
         return [item for item in self.undecided if item not in items]
 
 
 def keep_findings(
-    patcher: Patcher, items: Sequence[Candidate], refused: Mapping[Candidate, Refusal]
+    patcher: Patcher, items: Sequence[KeepCandidate], refused: Mapping[KeepCandidate, Refusal]
 ) -> Progress:
     """Keep or refuse each of `items`. No patch may contain a finding that is already `refused`."""
-    progress = Progress(patch=Patch(patcher.original), refused=refused, undecided=items)
+    progress = Progress(patch=TemplatePatch(patcher.original), refused=refused, undecided=items)
     for resource_items in group_by(items, lambda item: item.finding.logical_id).values():
         progress = _keep_resource(patcher, progress, resource_items)
     return progress
 
 
-def _keep_resource(patcher: Patcher, progress: Progress, items: Sequence[Candidate]) -> Progress:
+def _keep_resource(patcher: Patcher, progress: Progress, items: Sequence[KeepCandidate]) -> Progress:
     """Try one patch for all findings of a resource, and then one for each part that can be kept alone."""
     independent = [item for item in items if item.is_independent]
     dependent = [item for item in items if not item.is_independent]
@@ -72,7 +72,7 @@ def _keep_resource(patcher: Patcher, progress: Progress, items: Sequence[Candida
     return progress
 
 
-def _find_refused_dependency(progress: Progress, item: Candidate) -> Candidate | None:
+def _find_refused_dependency(progress: Progress, item: KeepCandidate) -> KeepCandidate | None:
     """Return a refused finding on which the other findings of the item's resource may depend."""
     for other in progress.refused:
         if other.is_selected and not other.is_independent and other.has_same_resource(item):
@@ -80,7 +80,7 @@ def _find_refused_dependency(progress: Progress, item: Candidate) -> Candidate |
     return None
 
 
-def _keep_together(patcher: Patcher, progress: Progress, items: Sequence[Candidate]) -> Progress:
+def _keep_together(patcher: Patcher, progress: Progress, items: Sequence[KeepCandidate]) -> Progress:
     """Keep all undecided findings among `items` with one patch, or raise Refusal."""
     undecided = [item for item in items if item in progress.undecided]
     if not undecided:
@@ -99,7 +99,7 @@ def _keep_together(patcher: Patcher, progress: Progress, items: Sequence[Candida
     return progress.with_kept(undecided, patch)
 
 
-def _list_affected(items: Sequence[Candidate], template_paths: Sequence[Path]) -> list[Candidate]:
+def _list_affected(items: Sequence[KeepCandidate], template_paths: Sequence[Path]) -> list[KeepCandidate]:
     """Return the findings at these paths, and those that must be kept with them."""
     affected = [item for item in items if overlaps(item.template_path, template_paths)]
     dependent = [item for item in affected if not item.is_independent]

@@ -10,8 +10,8 @@ from typing import Any, Final, NamedTuple
 
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.keep.draft import Draft
-from driftwarden.keep.identifiers import DISTINCTIVE, UNKNOWN_CONDITION, Identifier, Origin
+from driftwarden.keep.draft import TemplateDraft
+from driftwarden.keep.identifiers import DISTINCTIVE, UNKNOWN_CONDITION, Identifier, IdentifierSource
 from driftwarden.keep.second_stack import GENERIC_VALUE, create_second_stack
 from driftwarden.state.template.evaluator import list_variables
 
@@ -25,19 +25,21 @@ class _ReusableExpression(NamedTuple):
     condition: str | None = None
 
 
-def iter_location_identifiers(draft: Draft) -> Iterator[Identifier]:
+def iter_location_identifiers(draft: TemplateDraft) -> Iterator[Identifier]:
     """Yield the account, the region, the stack's ARN and the region's availability zones."""
     evaluate = draft.evaluator.evaluate
     for name in ("AWS::AccountId", "AWS::Region", "AWS::StackId"):
-        yield Identifier(evaluate({"Ref": name}), {"Ref": name}, Origin.LOCATION)
+        yield Identifier(evaluate({"Ref": name}), {"Ref": name}, IdentifierSource.LOCATION)
 
     region = evaluate({"Ref": "AWS::Region"})
     # A zone is not distinctive, so its expression is never written. A patch that adds one is refused.
     for letter in "abcdef":
-        yield Identifier(region + letter, {"Ref": "AWS::Region"}, Origin.LOCATION, is_distinctive=False)
+        yield Identifier(
+            region + letter, {"Ref": "AWS::Region"}, IdentifierSource.LOCATION, is_distinctive=False
+        )
 
 
-def iter_input_identifiers(draft: Draft) -> Iterator[Identifier]:
+def iter_input_identifiers(draft: TemplateDraft) -> Iterator[Identifier]:
     """Yield the stack's name, and the parameters, imports and mapping entries that differ between stacks."""
     source = draft.source
     second_stack = create_second_stack(draft)
@@ -56,7 +58,7 @@ def iter_input_identifiers(draft: Draft) -> Iterator[Identifier]:
             yield Identifier(
                 text,
                 expression,
-                Origin.INPUT,
+                IdentifierSource.INPUT,
                 is_distinctive=is_whole_value and _is_distinctive(text, expression, source.parameters),
                 condition=condition,
                 value_in_other_stack=str(value_in_other_stack),

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from driftwarden.keep.pairing import pair_elements
-from driftwarden.keep.text import Edit
+from driftwarden.keep.text import TemplateEdit
 
 
 class Element(NamedTuple):
@@ -73,7 +73,9 @@ def plan_list_change(elements: Sequence[Element], new: Sequence[Any], end_positi
     )
 
 
-def order_list_edits(removals: Sequence[Edit], insertions: Sequence[Edit]) -> list[Edit]:
+def order_list_edits(
+    removals: Sequence[TemplateEdit], insertions: Sequence[TemplateEdit]
+) -> list[TemplateEdit]:
     """Return the edits from the end of the list to its start, so that none shifts the next one's position."""
     # The sort is stable. At one position, the removal comes first, or it would hit an inserted element.
     # The insertions follow from last to first, because each goes before the previous one.

@@ -12,7 +12,7 @@ from driftwarden.core.property_paths import overlaps
 from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import Action, ResourceChange
 from driftwarden.keep.checks import PropertyLocation, build_sharing_refusal, format_template_paths
-from driftwarden.keep.eligibility import Candidate
+from driftwarden.keep.eligibility import KeepCandidate
 from driftwarden.keep.pairing import normalize
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.values import ValuePlanner
@@ -20,7 +20,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.state.template.unknowns import fill_unknowns
 
 
-class LiveValueChecker:
+class DeclarationChecker:
     """Compares declarations with the live resources of the stack that `scanner` has scanned."""
 
     def __init__(self, scanner: ResourceScanner) -> None:
@@ -32,7 +32,7 @@ class LiveValueChecker:
         self._adoption = AdoptionChecker(scanner, unchanged, find_asset=lambda _key: None)
 
     def check_patched(
-        self, before: ResourceState, after: ResourceState, planned: Properties, items: Sequence[Candidate]
+        self, before: ResourceState, after: ResourceState, planned: Properties, items: Sequence[KeepCandidate]
     ) -> None:
         """Raise Refusal unless a patch has the planned result, ends its findings, and causes no new one.
 
@@ -56,7 +56,7 @@ class LiveValueChecker:
             if not overlaps(path, reported_before):
                 raise Refusal(f"The patch would make {path[0]} differ from AWS in another way")
 
-    def declares(self, item: Candidate, record: ResourceState) -> bool:
+    def declares(self, item: KeepCandidate, record: ResourceState) -> bool:
         """Return whether `record`, a resource as the file declares it, has the finding's live value."""
         result = item.result
         difference = item.difference
@@ -71,7 +71,7 @@ class LiveValueChecker:
         return self._adoption.is_declared(result, difference, record)
 
 
-def _check_as_planned(record: ResourceState, planned: Properties, items: Sequence[Candidate]) -> None:
+def _check_as_planned(record: ResourceState, planned: Properties, items: Sequence[KeepCandidate]) -> None:
     wrong = list(
         iter_differing_elements(record.resource_type, normalize(record.properties), normalize(planned))
     )

@@ -24,7 +24,7 @@ from driftwarden.keep.pairing import normalize, pair_elements, wrap_in_list
 _ACCOUNT_PRINCIPAL: Final = re.compile(r"arn:[\w-]+:iam::(\d{12}):root")
 
 
-class ValueMerger:
+class DeclarationMerger:
     """Merges the values of one resource, given its declaration, its live properties and its stack."""
 
     def __init__(self, record: ResourceState, live: Properties, context: ComparisonContext) -> None:

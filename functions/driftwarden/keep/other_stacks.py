@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterable
 
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.keep.draft import Draft
+from driftwarden.keep.draft import TemplateDraft
 from driftwarden.keep.expression_inputs import list_inputs
 from driftwarden.keep.identifiers import Identifier
 from driftwarden.keep.refusal import Refusal
@@ -19,7 +19,7 @@ from driftwarden.keep.stack_identifiers import StackIdentifiers
 from driftwarden.secrets.entropy import is_opaque
 
 
-def check_other_stacks(before: Draft, after: Draft, identifiers: StackIdentifiers) -> None:
+def check_other_stacks(before: TemplateDraft, after: TemplateDraft, identifiers: StackIdentifiers) -> None:
     """Raise Refusal if a patch makes an identifier appear in a resource of the second stack."""
     stack_before = create_second_stack(before)
     stack_after = create_second_stack(after)
@@ -46,7 +46,7 @@ def _check_already_present(identifiers: Iterable[Identifier], replaced_texts: Co
         )
 
 
-def _check_exports(draft: Draft, texts: Iterable[str]) -> None:
+def _check_exports(draft: TemplateDraft, texts: Iterable[str]) -> None:
     """Raise Refusal if a text could contain an export, but the exports cannot be listed."""
     if not any(_may_contain_export(draft, text) for text in texts):
         return
@@ -56,7 +56,7 @@ def _check_exports(draft: Draft, texts: Iterable[str]) -> None:
         raise Refusal("The value could be one that another stack exports", str(error)) from None
 
 
-def _may_contain_export(draft: Draft, text: str) -> bool:
+def _may_contain_export(draft: TemplateDraft, text: str) -> bool:
     if GENERIC_VALUE.fullmatch(text):
         return False
     literal_part = SECOND_VALUE.sub("", text)

@@ -29,15 +29,15 @@ from driftwarden.keep.checks import (
     check_side_effects,
     check_update,
 )
-from driftwarden.keep.draft import Draft
+from driftwarden.keep.draft import TemplateDraft
 from driftwarden.keep.eligibility import (
-    Candidate,
+    KeepCandidate,
     build_dependency_refusal,
     build_secret_refusal,
     check_variables,
 )
 from driftwarden.keep.expressions import ExpressionEditor
-from driftwarden.keep.live_checks import LiveValueChecker
+from driftwarden.keep.live_checks import DeclarationChecker
 from driftwarden.keep.lost_references import check_keeps_references
 from driftwarden.keep.other_stacks import check_other_stacks
 from driftwarden.keep.references import ReferenceBuilder
@@ -52,10 +52,10 @@ from driftwarden.state.template.evaluator import is_function
 
 
 @dataclass(frozen=True, slots=True)
-class Patch:
+class TemplatePatch:
     """The file with the edits that have passed the checks, and what the user should know about them."""
 
-    draft: Draft
+    draft: TemplateDraft
     notes: tuple[str, ...] = ()
 
 
@@ -67,26 +67,28 @@ class Patcher:
         scanner: The scanner of that stack.
     """
 
-    def __init__(self, original: Draft, scanner: ResourceScanner) -> None:
+    def __init__(self, original: TemplateDraft, scanner: ResourceScanner) -> None:
         self.original = original
         self._scanner = scanner
         self._deployed = scanner.state.records
-        self._live_values = LiveValueChecker(scanner)
+        self._live_values = DeclarationChecker(scanner)
         self._identifiers = StackIdentifiers(original, self._deployed)
 
-    def is_declared(self, item: Candidate) -> bool:
+    def is_declared(self, item: KeepCandidate) -> bool:
         """Return whether the original file has the live value. Raises Refusal if it lacks the resource."""
         record = self.original.resolve(self._deployed[item.finding.logical_id])
         return self._live_values.declares(item, record)
 
-    def check_patchable(self, item: Candidate) -> None:
+    def check_patchable(self, item: KeepCandidate) -> None:
         """Raise Refusal if a finding must not be written into this file."""
         deployed = self._deployed[item.finding.logical_id]
         check_no_undeployed_change(self.original, deployed, item.difference.path)
         check_directly_declared(self.original.resolve(deployed), item)
         check_variables(item, self._identifiers.remove)
 
-    def extend(self, patch: Patch, items: Sequence[Candidate], refused: Mapping[Candidate, Refusal]) -> Patch:
+    def extend(
+        self, patch: TemplatePatch, items: Sequence[KeepCandidate], refused: Mapping[KeepCandidate, Refusal]
+    ) -> TemplatePatch:
         """Return a patch that also declares the live values of `items`, but those of no `refused` finding.
 
         Raises:
@@ -127,9 +129,11 @@ class Patcher:
         _check_inherited_references(patch.draft, patched, edited)
         check_other_stacks(patch.draft, patched, self._identifiers)
         notes += check_side_effects(patch.draft, patched, edited)
-        return Patch(patched, tuple(notes))
+        return TemplatePatch(patched, tuple(notes))
 
-    def _collect_edits(self, draft: Draft, record: ResourceState, planned: Properties) -> ExpressionEditor:
+    def _collect_edits(
+        self, draft: TemplateDraft, record: ResourceState, planned: Properties
+    ) -> ExpressionEditor:
         """Return an editor with the edits that give a resource the planned properties."""
         logical_id = record.logical_id
         path: Path = ("Resources", logical_id, "Properties")
@@ -148,19 +152,23 @@ class Patcher:
         editor.change(path, get_value(draft.source.document, path), old, new)
         return editor
 
-    def _apply_edits(self, draft: Draft, editor: ExpressionEditor) -> Draft:
+    def _apply_edits(self, draft: TemplateDraft, editor: ExpressionEditor) -> TemplateDraft:
         ref = self._scanner.state.ref
         is_nested = ref.root != ref
         if editor.parameters and is_nested:
             reason = f"The parent stack passes the parameter {', '.join(editor.parameters)}"
             raise Refusal(reason, "Change it in the parent's template")
 
-        patched = Draft(editor.apply(draft.text), {**draft.parameters, **editor.parameters}, draft.stack)
+        patched = TemplateDraft(
+            editor.apply(draft.text), {**draft.parameters, **editor.parameters}, draft.stack
+        )
         check_anchors(draft, patched, editor.edits)
         return patched
 
 
-def _check_omits_refused(record: ResourceState, planned: Properties, refused: Iterable[Candidate]) -> None:
+def _check_omits_refused(
+    record: ResourceState, planned: Properties, refused: Iterable[KeepCandidate]
+) -> None:
     """Refuse a plan that also writes a refused finding, in a whole block or as a dependent field."""
     for item in refused:
         path = item.difference.path
@@ -181,7 +189,9 @@ def _check_no_secret(
         raise build_secret_refusal()
 
 
-def _check_inherited_references(before: Draft, after: Draft, edited: Sequence[PropertyLocation]) -> None:
+def _check_inherited_references(
+    before: TemplateDraft, after: TemplateDraft, edited: Sequence[PropertyLocation]
+) -> None:
     """Refuse a literal in a SAM resource that overrides a reference in `Globals`."""
     for location in edited:
         if not is_sam(after.source, location.logical_id):
@@ -192,7 +202,7 @@ def _check_inherited_references(before: Draft, after: Draft, edited: Sequence[Pr
             check_keeps_references(before.template, old, new)
 
 
-def _get_expression(draft: Draft, location: PropertyLocation) -> Any:
+def _get_expression(draft: TemplateDraft, location: PropertyLocation) -> Any:
     """Return the unresolved value of a property after the SAM transform."""
     resource = draft.template.resources[location.logical_id]
     return unwrap_pair(get_element(resource["Type"], resource.get("Properties"), location.path))

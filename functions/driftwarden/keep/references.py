@@ -14,9 +14,9 @@ from typing import Any, Final
 from driftwarden.core.grouping import group_by
 from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.keep.draft import Draft
+from driftwarden.keep.draft import TemplateDraft
 from driftwarden.keep.expression_inputs import list_inputs, list_lookup_calls
-from driftwarden.keep.identifiers import AWS_TERMS, Identifier, Origin
+from driftwarden.keep.identifiers import AWS_TERMS, Identifier, IdentifierSource
 from driftwarden.keep.lost_references import check_keeps_references
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.stack_identifiers import StackIdentifiers
@@ -32,7 +32,7 @@ _NO_SAFE_EXPRESSION: Final = None
 class ReferenceBuilder:
     """Builds expressions for the properties of the resource `logical_id`."""
 
-    def __init__(self, draft: Draft, identifiers: StackIdentifiers, logical_id: str) -> None:
+    def __init__(self, draft: TemplateDraft, identifiers: StackIdentifiers, logical_id: str) -> None:
         self._draft = draft
         self._identifiers = identifiers
         self._resources = draft.template.resources
@@ -81,7 +81,7 @@ class ReferenceBuilder:
     def _choose_identifiers(self, text: str, old_expression: Any) -> dict[str, Identifier]:
         """Return the identifier to write for each part of a text.
 
-        Of several with the same text, the first `Origin` wins: a `Ref` before a parameter, for example.
+        Of several with the same text, the first `IdentifierSource` wins: a `Ref` before a parameter.
         """
         chosen = {}
         found = [item for item in self._identifiers.find(text) if item.is_distinctive]
@@ -89,7 +89,9 @@ class ReferenceBuilder:
             usable = [item for item in candidates if self._is_usable(item)]
             best = min(usable, key=lambda item: item.origin, default=candidates[0])
             # What the file hard-codes, such as the region of a certificate, is the same in every stack.
-            if best.origin in (Origin.LOCATION, Origin.INPUT) and best.is_in(iter_strings(old_expression)):
+            if best.origin in (IdentifierSource.LOCATION, IdentifierSource.INPUT) and best.is_in(
+                iter_strings(old_expression)
+            ):
                 continue
 
             # Two parameters can be equal here and differ in another stack. Then neither is safe to write.
@@ -112,7 +114,7 @@ class ReferenceBuilder:
         for expression in expressions:
             text = self._draft.evaluator.evaluate(expression)
             if isinstance(text, str) and re.search(r"\w", text) and not is_hidden(text):
-                yield Identifier(text, expression, Origin.INPUT)
+                yield Identifier(text, expression, IdentifierSource.INPUT)
 
     def _is_usable(self, item: Identifier) -> bool:
         """Return whether this resource can use an identifier's expression in every stack of the file."""
@@ -122,7 +124,7 @@ class ReferenceBuilder:
         return names.isdisjoint(self._unusable_resources)
 
 
-def _list_dependents(draft: Draft, logical_id: str) -> set[str]:
+def _list_dependents(draft: TemplateDraft, logical_id: str) -> set[str]:
     """Return a resource and those that may depend on it. A reference to one of them would be circular."""
     mentions = {name: _list_mentions(resource) for name, resource in draft.template.resources.items()}
     found = {logical_id}

@@ -16,8 +16,8 @@ from driftwarden.core.formatting.names import join_names
 from driftwarden.core.redacted import NO_VALUE, Redacted
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.keep.advice import advise
-from driftwarden.keep.draft import Draft
-from driftwarden.keep.eligibility import Candidate, check_candidate, check_stack
+from driftwarden.keep.draft import TemplateDraft
+from driftwarden.keep.eligibility import KeepCandidate, check_candidate, check_stack
 from driftwarden.keep.grouping import keep_findings
 from driftwarden.keep.patch import Patcher
 from driftwarden.keep.refusal import Refusal
@@ -106,7 +106,7 @@ def patch_template(
     selected = [item for item in items if item.is_selected]
     ineligible = _check_candidates(scan, items)
     try:
-        patcher = Patcher(Draft(text, {}, stack), scan.scanner)
+        patcher = Patcher(TemplateDraft(text, {}, stack), scan.scanner)
     except Refusal as refusal:
         return KeepReport(results=[_build_result(scan, item, Status.REFUSED, refusal) for item in selected])
 
@@ -148,22 +148,22 @@ def patch_template(
     )
 
 
-def _needs_parameter(scan: StackScanDetails, patched: Draft, item: Candidate) -> bool:
+def _needs_parameter(scan: StackScanDetails, patched: TemplateDraft, item: KeepCandidate) -> bool:
     """Return whether a kept value depends on a new parameter value."""
     if not patched.parameters:
         return False
     record = scan.scanner.state.records[item.finding.logical_id]
     path = item.difference.path
 
-    without_parameters = Draft(patched.text, {}, patched.stack)
+    without_parameters = TemplateDraft(patched.text, {}, patched.stack)
     new = get_element(record.resource_type, patched.resolve(record).properties, path)
     old = get_element(record.resource_type, without_parameters.resolve(record).properties, path)
     return bool(new != old)
 
 
 def _compare_with_file(
-    patcher: Patcher, items: Sequence[Candidate], ineligible: Mapping[Candidate, Refusal]
-) -> tuple[list[Candidate], dict[Candidate, Refusal]]:
+    patcher: Patcher, items: Sequence[KeepCandidate], ineligible: Mapping[KeepCandidate, Refusal]
+) -> tuple[list[KeepCandidate], dict[KeepCandidate, Refusal]]:
     """Return the findings whose live values the file already has, and why others cannot be written."""
     declared = []
     refused = dict(ineligible)
@@ -181,7 +181,7 @@ def _compare_with_file(
     return declared, refused
 
 
-def _list_candidates(scan: StackScanDetails, only: ResourceSelector) -> list[Candidate]:
+def _list_candidates(scan: StackScanDetails, only: ResourceSelector) -> list[KeepCandidate]:
     """Return the findings, selected or not, except for the values that another stack declares."""
     items = []
     for result in scan.results:
@@ -193,7 +193,7 @@ def _list_candidates(scan: StackScanDetails, only: ResourceSelector) -> list[Can
             is_ignored = suppression is not None and suppression.kind is SuppressionKind.RULE
             is_named = _is_named(finding, result, only)
             is_covered = only.covers(result.record.logical_id, finding.path)
-            candidate = Candidate(
+            candidate = KeepCandidate(
                 result=result,
                 difference=difference,
                 finding=finding,
@@ -217,7 +217,7 @@ def _is_named(finding: Finding, result: ResourceScanResult, only: ResourceSelect
     return False
 
 
-def _check_candidates(scan: StackScanDetails, items: Sequence[Candidate]) -> dict[Candidate, Refusal]:
+def _check_candidates(scan: StackScanDetails, items: Sequence[KeepCandidate]) -> dict[KeepCandidate, Refusal]:
     refused = {}
     for item in items:
         try:
@@ -229,7 +229,7 @@ def _check_candidates(scan: StackScanDetails, items: Sequence[Candidate]) -> dic
 
 
 def _build_result(
-    scan: StackScanDetails, item: Candidate, status: Status, refusal: Refusal | None
+    scan: StackScanDetails, item: KeepCandidate, status: Status, refusal: Refusal | None
 ) -> KeepResult:
     reason = scan.scanner.resolver.redactor.redact_text(str(refusal or ""))
     path = item.result.record.construct_path

@@ -14,7 +14,7 @@ from typing import Final
 from driftwarden.compare.lossy_text import decode_base64_text
 from driftwarden.core.property_paths import iter_fields, iter_strings
 from driftwarden.core.unknown_values import UNKNOWN_PATTERN
-from driftwarden.keep.draft import Draft
+from driftwarden.keep.draft import TemplateDraft
 from driftwarden.state.template.evaluator import Evaluator
 
 SECOND_VALUE: Final = re.compile(r"Second\w+")
@@ -30,7 +30,7 @@ GENERIC_VALUE: Final = re.compile(
 """Values that name nothing, such as `30`, `true` and `0.0.0.0/0`."""
 
 
-def create_second_stack(draft: Draft) -> Evaluator:
+def create_second_stack(draft: TemplateDraft) -> Evaluator:
     """Return an evaluator of the file with another name, account, region, ids, imports and parameters.
 
     Its conditions have this stack's results, because the edit is in the branches that this stack takes.
@@ -49,7 +49,7 @@ def create_second_stack(draft: Draft) -> Evaluator:
     return Evaluator(template, inputs, _invent_id, _invent_id)
 
 
-def _invent_parameter_value(draft: Draft, name: str) -> str:
+def _invent_parameter_value(draft: TemplateDraft, name: str) -> str:
     """Return another value for a parameter. A list keeps its length, and a setting such as `30` stays."""
     current = list(iter_strings(draft.evaluator.parameters[name]))
     allowed = iter_strings(draft.source.parameters[name].get("AllowedValues"))

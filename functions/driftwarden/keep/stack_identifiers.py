@@ -11,9 +11,9 @@ from typing import Any, Final
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ResourceState
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.keep.draft import Draft
+from driftwarden.keep.draft import TemplateDraft
 from driftwarden.keep.expression_inputs import list_inputs
-from driftwarden.keep.identifiers import DISTINCTIVE, UNKNOWN_CONDITION, Identifier, Origin
+from driftwarden.keep.identifiers import DISTINCTIVE, UNKNOWN_CONDITION, Identifier, IdentifierSource
 from driftwarden.keep.input_identifiers import iter_input_identifiers, iter_location_identifiers
 from driftwarden.resources.schema import get_schema
 from driftwarden.secrets.entropy import is_opaque
@@ -25,14 +25,16 @@ _LONG_TEXT_WITH_DIGIT: Final = re.compile(r"(?=.*\d).{12}")
 class StackIdentifiers:
     """The identifiers of the stack with the deployed `records`, according to the unpatched file."""
 
-    def __init__(self, draft: Draft, records: Mapping[str, ResourceState]) -> None:
+    def __init__(self, draft: TemplateDraft, records: Mapping[str, ResourceState]) -> None:
         self.draft = draft
         # A policy can have the id of the resource that it is attached to. Policies come last, so that
         # the reference to that resource is preferred.
         self._records = sorted(records.values(), key=lambda record: record.resource_type.endswith("Policy"))
         self._inputs_and_refs = [*iter_location_identifiers(draft), *iter_input_identifiers(draft)]
         for record in self._records:
-            self._inputs_and_refs += self._iter_ids(record, [{"Ref": record.logical_id}], Origin.RESOURCE)
+            self._inputs_and_refs += self._iter_ids(
+                record, [{"Ref": record.logical_id}], IdentifierSource.RESOURCE
+            )
 
     def find(self, text: str) -> list[Identifier]:
         """Return the identifiers that a text contains, the longest first."""
@@ -57,18 +59,20 @@ class StackIdentifiers:
         for record in self._records:
             names = _list_attribute_names(record, file_inputs)
             expressions = [{"Fn::GetAtt": [record.logical_id, name]} for name in names]
-            found += self._iter_ids(record, expressions, Origin.ATTRIBUTE)
+            found += self._iter_ids(record, expressions, IdentifierSource.ATTRIBUTE)
 
         with suppress(ValueUnavailable):  # `other_stacks.py` refuses the values that depend on the exports.
             for name, text in self.draft.stack.list_exports().items():
                 if is_opaque(text):
                     # A new import could fail in another stack, so it is recognized, but never written.
                     expression = {"Fn::ImportValue": name}
-                    found.append(Identifier(text, expression, Origin.ATTRIBUTE, condition=UNKNOWN_CONDITION))
+                    found.append(
+                        Identifier(text, expression, IdentifierSource.ATTRIBUTE, condition=UNKNOWN_CONDITION)
+                    )
         return found
 
     def _iter_ids(
-        self, record: ResourceState, expressions: Iterable[Any], origin: Origin
+        self, record: ResourceState, expressions: Iterable[Any], origin: IdentifierSource
     ) -> Iterator[Identifier]:
         """Yield the distinctive values of expressions that refer to one resource."""
         condition = self.draft.template.resources.get(record.logical_id, {}).get("Condition")

@@ -1,8 +1,8 @@
 """Change single values in YAML or JSON text, and leave all other characters as they are.
 
 Loading and dumping a file would lose its comments and layout. This module finds the range of characters of
-each value, and replaces only that. For example, `Edit(("Delay",), 9)` turns `Delay: 1  # seconds` into
-`Delay: 9  # seconds`. `render.py` writes the new values.
+each value, and replaces only that. For example, `TemplateEdit(("Delay",), 9)` turns `Delay: 1 # seconds` into
+`Delay: 9 # seconds`. `render.py` writes the new values.
 
 YAML's flow style has brackets, as in `[a, b]` and all JSON. Its block style has a line for each member of a
 map or a list.
@@ -25,7 +25,7 @@ _ANCHOR: Final = re.compile(r"&\S+ +")
 
 
 @dataclass(frozen=True, slots=True)
-class Edit:
+class TemplateEdit:
     """Sets the value at a path of the parsed file. ABSENT removes it, and missing maps are created."""
 
     path: Path = field(repr=False)
@@ -43,7 +43,7 @@ class TemplateText:
         self._tree = NodeTree(text, is_json=self._renderer.is_json)
         self._splicer = Splicer(text, self._tree.scalars)
 
-    def apply(self, edit: Edit) -> str:
+    def apply(self, edit: TemplateEdit) -> str:
         """Return the whole text after an edit. A path through an alias changes the anchor."""
         parent, depth = self._tree.find(edit.path[:-1])
         key = edit.path[depth]  # The last step of the path, or the first one that the file lacks.
@@ -73,7 +73,7 @@ class TemplateText:
 
     def _rewrite_parent(self, parent_path: Path, key: str | int, value: Any) -> str:
         """Add a first member or remove the last one. Block style has no empty map or list to edit."""
-        return self.apply(Edit(parent_path, _build_collection(key, value)))
+        return self.apply(TemplateEdit(parent_path, _build_collection(key, value)))
 
     def mask(self, paths: list[Path], mask: str) -> str:
         """Return the text with the scalars at the paths masked. The lines keep their numbers."""

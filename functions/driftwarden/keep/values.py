@@ -23,7 +23,7 @@ from driftwarden.keep.declared_values import (
     to_declared_element,
     to_declared_value,
 )
-from driftwarden.keep.merge import ValueMerger
+from driftwarden.keep.merge import DeclarationMerger
 from driftwarden.keep.pairing import normalize
 from driftwarden.resources.registry import get_declaration
 
@@ -42,7 +42,7 @@ class ValuePlanner:
         self._declared = record.properties
         self._live = live
         self._differ = ResourceDiffer.from_record(record, record.properties, context)
-        self._merger = ValueMerger(record, live, context)
+        self._merger = DeclarationMerger(record, live, context)
 
     def plan(self, differences: Sequence[Difference]) -> Properties:
         """Return all properties, with the live values of `differences` and of their dependent fields."""

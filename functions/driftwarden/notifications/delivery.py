@@ -23,7 +23,7 @@ from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.deferral import queue_updates
 from driftwarden.notifications.incidents import build_incident
 from driftwarden.notifications.outcome import DeliveryOutcome, ErrorLog
-from driftwarden.notifications.policy import Decision, decide
+from driftwarden.notifications.policy import DeliveryPlan, decide
 from driftwarden.notifications.publisher import Publisher
 from driftwarden.notifications.saving import DeliverySaver
 from driftwarden.notifications.situation import Situation
@@ -102,8 +102,8 @@ def deliver(
 
 
 def _queue_deferred(
-    bucket: ReportBucket, decision: Decision, errors: ErrorLog
-) -> tuple[Decision, set[StackId]]:
+    bucket: ReportBucket, decision: DeliveryPlan, errors: ErrorLog
+) -> tuple[DeliveryPlan, set[StackId]]:
     """Queue the updates for the digest. If that fails, return them as held, with their stacks."""
     try:
         queue_updates(bucket, decision.deferred)

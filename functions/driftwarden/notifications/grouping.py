@@ -1,9 +1,4 @@
-"""Divides the updates that are due into messages, without I/O.
-
-Terms:
-    Update: A finding, problem or notice, compared with its last alert.
-    Cause: What the updates of several stacks can share, such as the same property of one resource type.
-"""
+"""Divides the updates that are due into messages, without I/O."""
 
 from __future__ import annotations
 

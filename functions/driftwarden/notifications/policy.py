@@ -22,7 +22,7 @@ from driftwarden.notifications.timing import Timing, TimingRule, mark_deferred
 
 
 @dataclass(frozen=True, slots=True)
-class Decision:
+class DeliveryPlan:
     """What to do with each update that is not unchanged.
 
     Attributes:
@@ -93,7 +93,7 @@ class _SortedNews:
                 self.deferred.append(mark_deferred(decided))
 
 
-def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) -> Decision:
+def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) -> DeliveryPlan:
     """Return the messages that are due.
 
     Args:
@@ -115,7 +115,7 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     reminders = list(build_reminders(to_remind, sent, situation))
     messages = [*repeated_pages, *build_messages(due, reminders, situation)]
     ended_members = _find_ended_members(divided.urgent, sent, situation)
-    return Decision(messages, news.silent, news.held, ended_members, news.deferred)
+    return DeliveryPlan(messages, news.silent, news.held, ended_members, news.deferred)
 
 
 def _divide_updates(updates: Iterable[Update], situation: Situation) -> _DividedUpdates:

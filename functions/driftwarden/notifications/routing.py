@@ -1,10 +1,4 @@
-"""Arranges the due updates and reminders into the messages of each route, with pages first.
-
-Terms:
-    Update: A finding, problem or notice, compared with its last alert.
-    Route: Where a message goes: an owner's topic, chat, or the urgent topic, which pages.
-    Listed stack: One that the configuration names. It belongs to no fleet.
-"""
+"""Arranges the due updates and reminders into the messages of each route, with pages first."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.incidents import select_members
 from driftwarden.notifications.message_limits import record_messages
 from driftwarden.notifications.outcome import ErrorLog
-from driftwarden.notifications.policy import Decision
+from driftwarden.notifications.policy import DeliveryPlan
 from driftwarden.notifications.publisher import ChatResult, Published
 from driftwarden.notifications.recording import record_ended_members, record_updates
 
@@ -61,7 +61,7 @@ class DeliverySaver(Generic[R]):
     """Saves the updates that were published, or that needed no message."""
 
     def __init__(
-        self, sender_record: StoredRecord[R], decision: Decision, published: Published, errors: ErrorLog
+        self, sender_record: StoredRecord[R], decision: DeliveryPlan, published: Published, errors: ErrorLog
     ) -> None:
         self._sender_record = sender_record
         self._silent = [*decision.silent, *decision.deferred]
@@ -137,7 +137,7 @@ class DeliverySaver(Generic[R]):
 
 
 def _group_by_record(
-    sender_record: FactRecord, decision: Decision, sent: Sequence[Message], failed: Sequence[Message]
+    sender_record: FactRecord, decision: DeliveryPlan, sent: Sequence[Message], failed: Sequence[Message]
 ) -> tuple[_RecordUpdates, dict[StackId, _RecordUpdates]]:
     """Return the updates of the sender's own record, and those of each stack of a fleet."""
     is_listed_stack = isinstance(sender_record, FindingHistory)

@@ -116,11 +116,11 @@ def _describe_brief(builder: UpdateBuilder, finding: TrackedFinding, value: Conf
     return replace(update, value_id=compute_id(finding.key, value.digest, value.revision))
 
 
-def _build_closed_record(builder: UpdateBuilder, finding: TrackedFinding, paged_digest: str) -> SentAlert:
+def _build_closed_record(builder: UpdateBuilder, finding: TrackedFinding, paged_hash: str) -> SentAlert:
     """Remember a paged value that is still live, so that the notice of its suppression does not page."""
     alert_record = builder.build_end_record(finding)
-    if is_live(finding) and finding.digest == paged_digest:
-        return replace(alert_record, digest=paged_digest)
+    if is_live(finding) and finding.digest == paged_hash:
+        return replace(alert_record, digest=paged_hash)
     return alert_record
 
 

@@ -20,12 +20,12 @@ from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import ResourceChange
 from driftwarden.keep.no_echo import register_no_echo
 from driftwarden.predeploy.deployed import AccountAccess
-from driftwarden.predeploy.deployment import Deployment
+from driftwarden.predeploy.deployment import PlannedDeploy
 from driftwarden.predeploy.new_stack import AssetFinder, NewStack, find_no_asset
 from driftwarden.predeploy.operation import explain_reset, iter_operation_results, report_operation
 from driftwarden.predeploy.other_declarations import WrittenResources
 from driftwarden.predeploy.predictions import build_prediction
-from driftwarden.predeploy.report import Decision, Prediction, StackPrediction, Verdict
+from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict, Prediction, StackPrediction
 from driftwarden.predeploy.verdicts import VerdictRules
 from driftwarden.reports.display import format_resource
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
@@ -89,7 +89,7 @@ def check_deployment(
     scans = scan_with_details(states, clients, settings=settings, progress=progress, redactor=redactor)
 
     secrets = LiveResolver(clients, redactor)
-    deployment = Deployment(
+    deployment = PlannedDeploy(
         access=AccountAccess(source=source, clients=clients, secrets=secrets, reasons=UnknownReasons()),
         roots=roots,
         states={state.ref: state for state in states},
@@ -104,7 +104,7 @@ def _get_live_properties(scan: StackScanDetails) -> dict[str, Properties]:
     return {result.record.logical_id: result.live or {} for result in scan.results}
 
 
-def _evaluate_stack(scan: StackScanDetails, deployment: Deployment) -> _EvaluatedStack:
+def _evaluate_stack(scan: StackScanDetails, deployment: PlannedDeploy) -> _EvaluatedStack:
     """Evaluate the new template and register its secrets, if a deploy could undo anything."""
     operation = list(iter_operation_results(scan))
     if not (scan.report.findings or operation or _list_uncompared(scan)):
@@ -117,7 +117,7 @@ def _evaluate_stack(scan: StackScanDetails, deployment: Deployment) -> _Evaluate
     return stack
 
 
-def _build_result(stack: _EvaluatedStack, deployment: Deployment) -> StackPrediction:
+def _build_result(stack: _EvaluatedStack, deployment: PlannedDeploy) -> StackPrediction:
     """Return the verdicts, and name the resources that may change but were not fully compared.
 
     Such a resource is a problem, which makes the check incomplete. If it can never be compared, for example
@@ -186,7 +186,7 @@ def _iter_stack_problems(state: StackState, source: StackSource) -> Iterator[str
         yield str(error)
 
 
-def _list_predictions(stack: _EvaluatedStack, deployment: Deployment) -> list[Prediction]:
+def _list_predictions(stack: _EvaluatedStack, deployment: PlannedDeploy) -> list[Prediction]:
     find_asset: AssetFinder = find_no_asset  # A removed or unreadable stack has no update.
     if any(change.record for change in stack.changes.values()):
         find_asset = deployment.get_update(stack.scan.report.ref).new.find_asset
@@ -200,7 +200,7 @@ def _predict_edits(stack: _EvaluatedStack, find_asset: AssetFinder) -> Iterator[
         suppression = difference.suppression
         is_foreign = suppression and suppression.kind is SuppressionKind.OTHER_STACK
         # What another stack attaches is not an edit, so it must not fail every update.
-        if not is_foreign or decision.verdict is Verdict.OVERWRITTEN:
+        if not is_foreign or decision.verdict is DeployVerdict.OVERWRITTEN:
             yield build_prediction(scanner, result, difference, stack.get_new_record(result), decision)
 
 
@@ -219,7 +219,7 @@ def _decide_all(
     scanner: ResourceScanner,
     results: Sequence[ResourceScanResult],
     find_asset: AssetFinder,
-) -> Iterator[tuple[ResourceScanResult, Difference, Decision]]:
+) -> Iterator[tuple[ResourceScanResult, Difference, ExplainedVerdict]]:
     rules = VerdictRules(
         scanner,
         stack.changes,
@@ -231,5 +231,5 @@ def _decide_all(
             if result.record.logical_id in stack.changes:
                 decision = rules.decide(result.select_copy(difference.target), difference)
             else:
-                decision = Decision(Verdict.UNDETERMINED, stack.error)
+                decision = ExplainedVerdict(DeployVerdict.UNDETERMINED, stack.error)
             yield result, difference, decision

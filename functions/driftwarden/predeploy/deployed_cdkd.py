@@ -157,8 +157,8 @@ def _derive_stack_id_suffix(document: Mapping[str, Any]) -> str:
     """Return the last segment of `AWS::StackId`. See `state/stack-id-tail.ts` in cdkd."""
     if not document.get("stackIdFromInstance"):
         return "cdkd"
-    digest = hashlib.sha256(f"AWS::StackId\0{document.get('stackInstanceId')}".encode()).digest()
-    return str(UUID(bytes=digest[:16], version=4))
+    id_hash = hashlib.sha256(f"AWS::StackId\0{document.get('stackInstanceId')}".encode()).digest()
+    return str(UUID(bytes=id_hash[:16], version=4))
 
 
 def _derive_ref(record: ResourceState) -> str:

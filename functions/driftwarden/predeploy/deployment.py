@@ -26,7 +26,7 @@ from driftwarden.state.template.stack_outputs import OutputReference
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Deployment:
+class PlannedDeploy:
     """Evaluates stacks on demand, so that a stack without findings costs nothing. Not thread-safe.
 
     Attributes:

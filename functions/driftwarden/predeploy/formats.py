@@ -13,7 +13,7 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import ABSENT
-from driftwarden.predeploy.report import Prediction, StackPrediction, Verdict
+from driftwarden.predeploy.report import DeployVerdict, Prediction, StackPrediction
 from driftwarden.reports.display import format_location, format_suppression, get_sides
 from driftwarden.reports.formats.markdown import escape_markup, format_code_span, format_list, format_table
 
@@ -28,13 +28,13 @@ class _Row(NamedTuple):
     prediction: Prediction
 
 
-_LABELS: Final[Mapping[Verdict, _Label]] = {
-    Verdict.OVERWRITTEN: _Label("overwritten", "critical"),
-    Verdict.MAY_BE_OVERWRITTEN: _Label("may be overwritten", "bad"),
-    Verdict.DEPLOY_MAY_FAIL: _Label("deploy may fail", "bad"),
-    Verdict.UNDETERMINED: _Label("undetermined", "warn"),
-    Verdict.ADOPTED: _Label("adopted", "good"),
-    Verdict.STAYS: _Label("stays", "dim"),
+_LABELS: Final[Mapping[DeployVerdict, _Label]] = {
+    DeployVerdict.OVERWRITTEN: _Label("overwritten", "critical"),
+    DeployVerdict.MAY_BE_OVERWRITTEN: _Label("may be overwritten", "bad"),
+    DeployVerdict.DEPLOY_MAY_FAIL: _Label("deploy may fail", "bad"),
+    DeployVerdict.UNDETERMINED: _Label("undetermined", "warn"),
+    DeployVerdict.ADOPTED: _Label("adopted", "good"),
+    DeployVerdict.STAYS: _Label("stays", "dim"),
 }
 _MAX_VALUE_LENGTH: Final = 300
 _MAX_TEMPLATE_VALUE_LENGTH: Final = 2_000
@@ -64,7 +64,7 @@ def render_json(stacks: Sequence[StackPrediction], exit_code: int) -> bytes:
     counts = _count_verdicts(stacks)
     document = {
         "exitStatus": exit_code,
-        "summary": {verdict.value: counts[verdict] for verdict in Verdict},
+        "summary": {verdict.value: counts[verdict] for verdict in DeployVerdict},
         "stacks": [_build_stack_entry(stack) for stack in stacks],
     }
     return dumps(document, indent=True) + b"\n"
@@ -92,7 +92,7 @@ def _format_note(stack: StackPrediction, text: str) -> str:
     return f"- {_format_stack(stack)}: {escape_markup(shorten(text, 2 * _MAX_VALUE_LENGTH))}"
 
 
-def _count_verdicts(stacks: Sequence[StackPrediction]) -> Counter[Verdict]:
+def _count_verdicts(stacks: Sequence[StackPrediction]) -> Counter[DeployVerdict]:
     return Counter(item.verdict for stack in stacks for item in stack.predictions)
 
 
@@ -101,12 +101,12 @@ def _format_summary(stacks: Sequence[StackPrediction]) -> str:
     if at_risk := sum(count for verdict, count in counts.items() if verdict.is_at_risk):
         subject = "edit is" if at_risk == 1 else "edits are"
         headline = f"{at_risk:,} {subject} at risk"
-    elif counts[Verdict.UNDETERMINED] or any(stack.problems for stack in stacks):
+    elif counts[DeployVerdict.UNDETERMINED] or any(stack.problems for stack in stacks):
         headline = "Could not determine whether an edit is at risk"
     else:
         headline = "No edit is at risk"
     details = ", ".join(
-        f"{_LABELS[verdict].text}: {counts[verdict]:,}" for verdict in Verdict if counts[verdict]
+        f"{_LABELS[verdict].text}: {counts[verdict]:,}" for verdict in DeployVerdict if counts[verdict]
     )
     if details:
         return f"{headline} ({details})"

@@ -17,7 +17,7 @@ from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.keep.changes import Action, ResourceChange
-from driftwarden.predeploy.report import Decision, Verdict
+from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict
 from driftwarden.resources.spec.sdk_calls import list_sdk_calls
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -53,7 +53,7 @@ def iter_operation_results(scan: StackScanDetails) -> Iterator[ResourceScanResul
 def _compare_with_template(scanner: ResourceScanner, scanned: ResourceScanResult) -> ResourceScanResult:
     """Keep the differences that only a controller explains. A deploy sends the template, not a capture."""
     live = scanned.live or {}
-    record = replace(scanned.record, observed=None, template_paths=())
+    record = replace(scanned.record, cdkd_capture=None, template_paths=())
     baseline = resolve_baseline(record, scanner.state, scanner.resolver, live=live)
     edits = (*scanned.differences, *find_differences(record, baseline.values, live, scanner.context))
     edited_paths = [item.path for item in edits]
@@ -80,8 +80,8 @@ def _is_written_by_deploy(record: ResourceState, difference: Difference) -> bool
 
 
 def explain_reset(
-    old: ResourceState, difference: Difference, change: ResourceChange | None, decision: Decision
-) -> Decision | None:
+    old: ResourceState, difference: Difference, change: ResourceChange | None, decision: ExplainedVerdict
+) -> ExplainedVerdict | None:
     """Return the decision about a change of normal operation, or None if the deploy does not reset it.
 
     Args:
@@ -90,11 +90,11 @@ def explain_reset(
         change: What the deploy does to the resource. None if that is unknown.
         decision: What the deploy would do to a manual edit of the value.
     """
-    if decision.verdict in (Verdict.ADOPTED, Verdict.STAYS):
+    if decision.verdict in (DeployVerdict.ADOPTED, DeployVerdict.STAYS):
         return None
     if change and _is_given_up(old, difference, change):
         return None
-    return Decision(decision.verdict, f"normal operation set the live value; {decision.reason}")
+    return ExplainedVerdict(decision.verdict, f"normal operation set the live value; {decision.reason}")
 
 
 def _is_given_up(old: ResourceState, difference: Difference, change: ResourceChange) -> bool:

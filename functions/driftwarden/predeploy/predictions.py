@@ -1,8 +1,7 @@
 """Turn a verdict into a `Prediction`, masking what either the deployed or the new template keeps secret.
 
-A "baseline" is a declaration with its references resolved, and its `mask` marks where it has secrets. For
-example, if the new template replaces a plain password with a secret reference, only the new baseline may
-show that the live value must be masked.
+A resolved baseline's `mask` marks where it has secrets. For example, if the new template replaces a plain
+password with a secret reference, only the new baseline may show that the live value must be masked.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted
 from driftwarden.keep.advice import advise
-from driftwarden.predeploy.report import Decision, Prediction, Verdict
+from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict, Prediction
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK, ResolvedBaseline, build_finding, mask_value, resolve_baseline
@@ -29,7 +28,7 @@ def build_prediction(
     result: ResourceScanResult,
     difference: Difference,
     new: ResourceState | None,
-    decision: Decision,
+    decision: ExplainedVerdict,
 ) -> Prediction:
     """Return the redacted prediction. The new templates' secrets must already be registered.
 
@@ -56,7 +55,7 @@ def build_prediction(
     finding = replace(finding, path=redactor.redact_path(finding.path))
     verdict, reason = decision
     prediction = Prediction(finding=finding, verdict=verdict, reason=redactor.redact_text(reason), new=value)
-    if verdict in (Verdict.ADOPTED, Verdict.STAYS):
+    if verdict in (DeployVerdict.ADOPTED, DeployVerdict.STAYS):
         return prediction
 
     advice, template_value = advise(scanner, result, difference, finding)

@@ -13,7 +13,7 @@ from driftwarden.core.model import SeverityLevel, StackRef
 from driftwarden.core.redacted import NO_VALUE, Redacted
 
 
-class Verdict(StrEnum):
+class DeployVerdict(StrEnum):
     """What a deployment does to an edit, in the order in which reports list them."""
 
     OVERWRITTEN = "overwritten"
@@ -25,13 +25,17 @@ class Verdict(StrEnum):
 
     @property
     def is_at_risk(self) -> bool:
-        return self in (Verdict.OVERWRITTEN, Verdict.MAY_BE_OVERWRITTEN, Verdict.DEPLOY_MAY_FAIL)
+        return self in (
+            DeployVerdict.OVERWRITTEN,
+            DeployVerdict.MAY_BE_OVERWRITTEN,
+            DeployVerdict.DEPLOY_MAY_FAIL,
+        )
 
 
-class Decision(NamedTuple):
+class ExplainedVerdict(NamedTuple):
     """A verdict and its reason, which is not redacted yet."""
 
-    verdict: Verdict
+    verdict: DeployVerdict
     reason: str
 
 
@@ -46,7 +50,7 @@ class Prediction:
     """
 
     finding: Finding
-    verdict: Verdict
+    verdict: DeployVerdict
     reason: str
     new: Redacted = NO_VALUE
     advice: str = ""
@@ -55,7 +59,7 @@ class Prediction:
     @property
     def rank(self) -> tuple[int, int]:
         """Sorts by verdict, and then by severity."""
-        return list(Verdict).index(self.verdict), self.finding.severity.level.rank
+        return list(DeployVerdict).index(self.verdict), self.finding.severity.level.rank
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -89,6 +93,6 @@ def compute_exit_code(stacks: Iterable[StackPrediction], fail_on: SeverityLevel 
                 continue
             if item.verdict.is_at_risk:
                 codes.add(DRIFTED)
-            elif item.verdict is Verdict.UNDETERMINED:
+            elif item.verdict is DeployVerdict.UNDETERMINED:
                 codes.add(INCOMPLETE)
     return combine_exit_codes(*codes)

@@ -172,7 +172,7 @@ class ResourceChanges:
             record,
             resource_type=resource_type,
             properties=converted,
-            observed=None,
+            cdkd_capture=None,
             no_echo_leaves=tuple(paths.secret),
             no_echo_patterns=tuple(paths.secret_patterns),
             unknown_values=tuple(paths.unknown),

@@ -29,7 +29,7 @@ from driftwarden.state.template.parser import Template
 from driftwarden.state.template.stack_outputs import OutputReference
 
 if TYPE_CHECKING:
-    from driftwarden.predeploy.deployment import Deployment
+    from driftwarden.predeploy.deployment import PlannedDeploy
 
 
 class StackUpdate:
@@ -44,7 +44,7 @@ class StackUpdate:
         StateUnreadable: The template cannot be evaluated. The methods can raise it too.
     """
 
-    def __init__(self, new: NewStack, deployed: DeployedStack, deployment: Deployment) -> None:
+    def __init__(self, new: NewStack, deployed: DeployedStack, deployment: PlannedDeploy) -> None:
         self.new = new
         self.deployed = deployed
         self.template = _select_template(new, deployed)

@@ -31,22 +31,28 @@ from driftwarden.predeploy.other_declarations import (
     WrittenResources,
     match_other_declaration,
 )
-from driftwarden.predeploy.report import Decision, Verdict
+from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets.digests import digest_declaration
+from driftwarden.secrets.declaration_hashes import hash_declaration
 
 _MAX_NAMES: Final = 3
 _IF_DELETED_BY_HAND: Final = {
-    Action.REMOVE: Decision(Verdict.ADOPTED, "the new template no longer declares the resource"),
-    Action.RETAIN: Decision(Verdict.ADOPTED, "the new template no longer declares the resource"),
-    Action.REPLACE: Decision(Verdict.OVERWRITTEN, "the deploy creates the resource again"),
-    Action.UPDATE: Decision(Verdict.DEPLOY_MAY_FAIL, "the deploy updates a resource that no longer exists"),
+    Action.REMOVE: ExplainedVerdict(
+        DeployVerdict.ADOPTED, "the new template no longer declares the resource"
+    ),
+    Action.RETAIN: ExplainedVerdict(
+        DeployVerdict.ADOPTED, "the new template no longer declares the resource"
+    ),
+    Action.REPLACE: ExplainedVerdict(DeployVerdict.OVERWRITTEN, "the deploy creates the resource again"),
+    Action.UPDATE: ExplainedVerdict(
+        DeployVerdict.DEPLOY_MAY_FAIL, "the deploy updates a resource that no longer exists"
+    ),
 }
 _IF_REMOVED_FROM_TEMPLATE: Final = {
-    Action.REMOVE: Decision(Verdict.OVERWRITTEN, "the deploy deletes the resource"),
-    Action.RETAIN: Decision(Verdict.STAYS, "the resource leaves the stack, but is retained"),
+    Action.REMOVE: ExplainedVerdict(DeployVerdict.OVERWRITTEN, "the deploy deletes the resource"),
+    Action.RETAIN: ExplainedVerdict(DeployVerdict.STAYS, "the resource leaves the stack, but is retained"),
 }
 
 
@@ -59,7 +65,7 @@ class VerdictRules:
     adoption: AdoptionChecker
     written: WrittenResources
 
-    def decide(self, result: ResourceScanResult, difference: Difference) -> Decision:
+    def decide(self, result: ResourceScanResult, difference: Difference) -> ExplainedVerdict:
         """Return the verdict on a difference, and its reason, which is not redacted."""
         change = self.changes[result.record.logical_id]
         if difference.kind is Kind.DELETED:
@@ -74,12 +80,12 @@ class VerdictRules:
         if change.undetermined:
             path, reason = next(iter(change.undetermined.items()))
             subject = _format_names([path]) or "the resource"
-            return Decision(Verdict.UNDETERMINED, f"{subject} may change: {reason}")
-        return Decision(Verdict.STAYS, "the deploy leaves the resource alone")
+            return ExplainedVerdict(DeployVerdict.UNDETERMINED, f"{subject} may change: {reason}")
+        return ExplainedVerdict(DeployVerdict.STAYS, "the deploy leaves the resource alone")
 
     def _decide_edit(
         self, result: ResourceScanResult, difference: Difference, change: ResourceChange, new: ResourceState
-    ) -> Decision | None:
+    ) -> ExplainedVerdict | None:
         """Decide on an edit of a resource that stays in the stack. None means that no known change hits it.
 
         The first rule that applies decides. Adoption comes first, because even a replacement keeps a declared
@@ -87,28 +93,28 @@ class VerdictRules:
         """
         old = self.scanner.state.records[new.logical_id]
         if old.resource_type == new.resource_type and self.adoption.is_declared(result, difference, new):
-            return Decision(Verdict.ADOPTED, "the new template declares the live value")
+            return ExplainedVerdict(DeployVerdict.ADOPTED, "the new template declares the live value")
         if change.action is Action.REPLACE:
             reason = "the deploy replaces the resource"
             if changed := _format_names(change.paths):
                 reason += f" ({changed})"
-            return Decision(Verdict.OVERWRITTEN, reason)
+            return ExplainedVerdict(DeployVerdict.OVERWRITTEN, reason)
 
         other = match_other_declaration(result, difference, self.written, self.scanner.context)
         if other is OtherDeclaration.SAME_VALUE:
-            return Decision(Verdict.ADOPTED, "another resource of the new template declares it")
+            return ExplainedVerdict(DeployVerdict.ADOPTED, "another resource of the new template declares it")
         if other is OtherDeclaration.DIFFERENT_VALUE:
-            return Decision(
-                Verdict.OVERWRITTEN, "another resource of the new template declares it differently"
+            return ExplainedVerdict(
+                DeployVerdict.OVERWRITTEN, "another resource of the new template declares it differently"
             )
 
         if _is_redeclared(old, new, change, difference.path):
-            return Decision(Verdict.OVERWRITTEN, "the new template changes this value")
+            return ExplainedVerdict(DeployVerdict.OVERWRITTEN, "the new template changes this value")
         return self._decide_side_effect(old, difference.path, change)
 
     def _decide_side_effect(
         self, record: ResourceState, path: Path, change: ResourceChange
-    ) -> Decision | None:
+    ) -> ExplainedVerdict | None:
         if change.action is Action.UPDATE:
             changed = _format_names(change.paths) or change.cause
             reason = f"the deploy changes {changed}, and an update can resend the whole resource"
@@ -116,7 +122,7 @@ class VerdictRules:
             reason = f"the deploy changes {writer}, which also writes this property"
         else:
             return None
-        return Decision(Verdict.MAY_BE_OVERWRITTEN, reason)
+        return ExplainedVerdict(DeployVerdict.MAY_BE_OVERWRITTEN, reason)
 
     def _find_other_writer(self, record: ResourceState, path: Path) -> str | None:
         """Return the logical id of a changed resource that also writes the edited list."""
@@ -144,7 +150,7 @@ class VerdictRules:
 
 def _is_redeclared(old: ResourceState, new: ResourceState, change: ResourceChange, path: Path) -> bool:
     """Return whether the part of the template that determines the value at `path` changes."""
-    # The digests below would miss the change of a secret or an unknown value.
+    # The hashes below would miss the change of a secret or an unknown value.
     if path in change.paths:
         return True
 
@@ -154,7 +160,7 @@ def _is_redeclared(old: ResourceState, new: ResourceState, change: ResourceChang
     has_changed_source = any(overlaps(source, change.paths) for source in sources)
     is_tag = get_property(old.resource_type, path[:-1]).is_resource_tags
     if has_changed_source or (is_tag and old.stack_tags != new.stack_tags):
-        return digest_declaration(old, path) != digest_declaration(new, path)
+        return hash_declaration(old, path) != hash_declaration(new, path)
     return False
 
 

@@ -17,7 +17,4 @@ Terms:
     change: A plan item that restores an expected value.
     removal: A plan item that takes away an undeclared value. Removals are selected separately.
     step: All changes of one resource (`PlannedResource`).
-    put-back: A change that restores something missing, such as a deleted policy.
-    capture: The properties that cdkd read after a deploy (`ResourceState.observed`).
-    printed path: The path of a finding, in which secret keys are masked.
 """

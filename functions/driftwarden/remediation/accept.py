@@ -39,7 +39,7 @@ from driftwarden.scan.stack import StackScanDetails, rescan_resource
 from driftwarden.secrets import Redactor
 from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.state import LockOperation
-from driftwarden.state.acceptances import AcceptanceEntry, digest_scope
+from driftwarden.state.acceptances import AcceptanceEntry, hash_scope
 from driftwarden.state.lock import StackLock
 from driftwarden.state.source import StackSource
 
@@ -139,7 +139,7 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> None:
 def _build_entries(resource: ResourceAcceptance, plan: AcceptPlan) -> list[AcceptanceEntry]:
     entries = []
     for finding in resource.findings:
-        scope = digest_scope(plan.state.records[resource.logical_id], finding.path)
+        scope = hash_scope(plan.state.records[resource.logical_id], finding.path)
         entry = build_entry(
             finding,
             finding.value_hash,
@@ -158,7 +158,7 @@ def build_entry(finding: Finding, value_hash: str, scope: str, **fields: Any) ->
     Args:
         finding: The finding to accept.
         value_hash: The hash that identifies its live value, or "" if there is none.
-        scope: The digest of the resource's identity and its declaration at the path, from `digest_scope`.
+        scope: The hash of the resource's identity and its declaration at the path, from `hash_scope`.
         **fields: `accepted_by`, `reason` and optionally `expires`.
     """
     if finding.live is not ABSENT:

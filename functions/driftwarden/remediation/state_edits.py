@@ -1,7 +1,6 @@
 """Work out where and how cdkd's `state.json` stores an accepted live value.
 
-An edit changes the resource's baseline. That is `observedProperties` (`record.observed`), which cdkd captured
-from AWS after the deploy, or else the declared `properties`.
+An edit changes the resource's baseline: `observedProperties`, or else the declared `properties`.
 """
 
 from __future__ import annotations
@@ -144,10 +143,10 @@ def edit_baseline(
     document: dict[str, Any], logical_id: str, record: ResourceState, edits: Iterable[StateEdit]
 ) -> None:
     """Apply the edits of one resource to the parsed `state.json`, in place."""
-    if record.observed is None and document.get("version", 1) > _LAST_VERSION_WITH_EDITED_PROPERTIES:
+    if record.cdkd_capture is None and document.get("version", 1) > _LAST_VERSION_WITH_EDITED_PROPERTIES:
         return
     row = document["resources"][logical_id]
-    name = "properties" if record.observed is None else "observedProperties"
+    name = "properties" if record.cdkd_capture is None else "observedProperties"
     for edit in edits:
         value = _get_stored_value(record, edit)
         row[name] = replace_element(record.resource_type, row[name], edit.path, value, edit.order)
@@ -172,7 +171,7 @@ def _may_be_unread_by_cdkd(record: ResourceState, name: str) -> bool:
     if lists_child_resources:
         return True
     uses_cloud_control = record.provisioned_by == "cc-api"
-    is_missing_from_capture = record.observed is not None and name not in record.observed
+    is_missing_from_capture = record.cdkd_capture is not None and name not in record.cdkd_capture
     return is_missing_from_capture and not uses_cloud_control
 
 

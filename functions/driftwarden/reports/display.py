@@ -2,7 +2,7 @@
 
 Terms:
 - Addition, child: something attached to a resource that no stack declares, such as a subscription.
-- Gap: a path that was not compared. It is quiet if the user cannot fix it, or it is acknowledged.
+- Quiet gap: one that the user cannot fix, or has acknowledged.
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ from driftwarden.core.policy_copies import remove_target
 from driftwarden.secrets.findings import strip_fingerprints
 
 
-class Change(NamedTuple):
+class NarrowedChange(NamedTuple):
     """The smallest part of a finding's redacted values that has all of their differences."""
 
     path: Path
@@ -22,9 +22,9 @@ class Change(NamedTuple):
     live: Any
 
 
-def narrow_change(finding: Finding) -> Change:
+def narrow_change(finding: Finding) -> NarrowedChange:
     """Descend into a finding's objects and lists while only one field or element differs."""
-    change = Change(
+    change = NarrowedChange(
         remove_target(finding.path), _to_display_value(finding.expected), _to_display_value(finding.live)
     )
     while inner := _find_inner_change(change):
@@ -38,7 +38,7 @@ def _to_display_value(value: Any) -> Any:
     return strip_fingerprints(to_json_value(value))
 
 
-def _find_inner_change(change: Change) -> Change | None:
+def _find_inner_change(change: NarrowedChange) -> NarrowedChange | None:
     """Return the change of the only field or element that differs, or None."""
     path, old, new = change
     if isinstance(old, list) and isinstance(new, list):
@@ -47,11 +47,11 @@ def _find_inner_change(change: Change) -> Change | None:
         keys = [key for key in {**old, **new} if old.get(key, ABSENT) != new.get(key, ABSENT)]
         if len(keys) == 1:
             (key,) = keys
-            return Change((*path, key), old.get(key, ABSENT), new.get(key, ABSENT))
+            return NarrowedChange((*path, key), old.get(key, ABSENT), new.get(key, ABSENT))
     return None
 
 
-def _find_element_change(path: Path, old: list[Any], new: list[Any]) -> Change | None:
+def _find_element_change(path: Path, old: list[Any], new: list[Any]) -> NarrowedChange | None:
     removed, added = diff_lists(old, new)
     if max(len(removed), len(added)) != 1:
         return None
@@ -66,4 +66,4 @@ def _find_element_change(path: Path, old: list[Any], new: list[Any]) -> Change |
         step = new.index(new_element)
     else:
         step = old.index(old_element)
-    return Change((*path, step), old_element, new_element)
+    return NarrowedChange((*path, step), old_element, new_element)

@@ -25,7 +25,7 @@ from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.severity import Severity
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.reports.narrowing import (
-    Change,
+    NarrowedChange,
     narrow_change,
 )
 from driftwarden.secrets import MASK
@@ -90,14 +90,14 @@ def summarize_finding(finding: Finding) -> str:
     return text
 
 
-def _select_change(finding: Finding) -> Change:
+def _select_change(finding: Finding) -> NarrowedChange:
     """Return the change to describe. An addition loses its name, so that it reads the same in every stack."""
     if finding.kind is not Kind.ADDITION or finding.expected is not ABSENT:
         return narrow_change(finding)
     collection, *child_name = finding.path
     if child_name:
-        return Change((collection, _UNNAMED_ENTRY), ABSENT, {})
-    return Change((collection,), ABSENT, {})
+        return NarrowedChange((collection, _UNNAMED_ENTRY), ABSENT, {})
+    return NarrowedChange((collection,), ABSENT, {})
 
 
 def _needs_consequence(severity: Severity) -> bool:
@@ -147,7 +147,7 @@ def _describe_deletion(resource_type: str) -> str:
     return f"the {' '.join(words)} was deleted"
 
 
-def _describe_change(change: Change, kind: Kind) -> str:
+def _describe_change(change: NarrowedChange, kind: Kind) -> str:
     """Describe the values, as in `Timeout changed from 3 to 30`. Only plain values are quoted."""
     path = change.path
     name = _format_name(change.path)

@@ -1,7 +1,6 @@
 """Formats a stack's results as styled terminal lines, with control characters escaped.
 
-A gap is one path that was not compared. A resource's `cause` says why its comparison was incomplete, which
-can concern a part of it or all of it.
+A resource's `cause` says why its comparison was incomplete, which can concern a part of it or all of it.
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.explain import Decision, Verdict
+from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import GapCause, Kind, Source, SuppressionKind
@@ -62,7 +62,7 @@ def explain_result(result: ResourceScanResult) -> list[Explanation]:
     return sorted(explanations)
 
 
-def _iter_origins(result: ResourceScanResult) -> Iterator[Decision]:
+def _iter_origins(result: ResourceScanResult) -> Iterator[PathDecision]:
     """Yield why a deploy explains a value, or does not. An adopted value that changed again has no reason."""
     differing = [item.path for item in result.differences]
     differing += [result.mask_path(item) for item in result.differences]
@@ -71,7 +71,7 @@ def _iter_origins(result: ResourceScanResult) -> Iterator[Decision]:
             yield item
 
 
-def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> list[Decision]:
+def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> list[PathDecision]:
     """Return the decisions of three sources, in order of precedence.
 
     1. The scan's result: its differences, and its gaps (the values that it could not compare).
@@ -81,7 +81,7 @@ def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> lis
     from_result = [_explain_difference(item) for item in result.differences]
     for gap in result.resource.gaps:
         reason = gap.reason or _REASONS_BY_CAUSE.get(gap.cause, gap.cause)
-        from_result.append(Decision(gap.path, Verdict.NOT_CHECKED, f"{reason}."))
+        from_result.append(PathDecision(gap.path, Verdict.NOT_CHECKED, f"{reason}."))
     result_paths = [item.path for item in from_result]
 
     from_rules = [item for item in result.decisions if not is_within(item.path, result_paths)]
@@ -91,7 +91,7 @@ def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> lis
     live = _use_declared_names(result, root)
     decided = {*result_paths, *differing_lists, *(item.path for item in result.origins)}
     unchecked_paths = _iter_unchecked((), live, from_rules, skipped=decided)
-    unchecked = [Decision(path, Verdict.NOT_CHECKED, _UNCHECKED_RULE) for path in unchecked_paths]
+    unchecked = [PathDecision(path, Verdict.NOT_CHECKED, _UNCHECKED_RULE) for path in unchecked_paths]
     return [*from_result, *from_rules, *unchecked]
 
 
@@ -109,7 +109,7 @@ def _use_declared_names(result: ResourceScanResult, root: PropertyContext) -> di
     return renamed
 
 
-def _explain_difference(difference: Difference) -> Decision:
+def _explain_difference(difference: Difference) -> PathDecision:
     suppression = difference.suppression
     if suppression and difference.is_expected:
         if suppression.recheck_at:
@@ -118,7 +118,7 @@ def _explain_difference(difference: Difference) -> Decision:
             rule = f"Declared by {suppression.by}."
         else:
             rule = f"The value was accepted by {suppression.by} at {suppression.at}."
-        return Decision(difference.path, Verdict.EXPLAINED, rule)
+        return PathDecision(difference.path, Verdict.EXPLAINED, rule)
 
     if difference.source is Source.SNAPSHOT:
         rule = "It changed since the scanner's snapshot"
@@ -126,11 +126,11 @@ def _explain_difference(difference: Difference) -> Decision:
         rule = _RULES_BY_KIND.get(difference.kind, "No rule treats these values as equivalent")
     if note := describe_ownership(difference):
         rule += f"; {note}"
-    return Decision(difference.path, Verdict.DIFFERS, f"{rule}.")
+    return PathDecision(difference.path, Verdict.DIFFERS, f"{rule}.")
 
 
 def _iter_unchecked(
-    path: Path, live: Any, decisions: Sequence[Decision], skipped: Collection[Path]
+    path: Path, live: Any, decisions: Sequence[PathDecision], skipped: Collection[Path]
 ) -> Iterator[Path]:
     """Yield the outermost paths of a live value that have no decision and are not in `skipped`."""
     decisions_within = [item for item in decisions if is_within(item.path, [path])]
@@ -149,7 +149,7 @@ def _iter_unchecked(
             yield from _iter_unchecked((*path, key), item, decisions_within, skipped)
 
 
-def _merge(decisions: Sequence[Decision]) -> list[Decision]:
+def _merge(decisions: Sequence[PathDecision]) -> list[PathDecision]:
     """Return one decision per path, without those that mislead or add nothing.
 
     1. Drop a decision that a value is fine if something in that value differs or was not checked.
@@ -161,12 +161,12 @@ def _merge(decisions: Sequence[Decision]) -> list[Decision]:
         if not item.verdict.is_accepted:
             doubtful.update([*_list_ancestors(item.path), item.path])
 
-    merged: dict[Path, Decision] = {}
+    merged: dict[Path, PathDecision] = {}
     for item in sorted(decisions, key=lambda item: item.verdict is Verdict.EQUAL):
         if not (item.verdict.is_accepted and item.path in doubtful):
             merged.setdefault(item.path, item)
 
-    def is_implied(item: Decision) -> bool:
+    def is_implied(item: PathDecision) -> bool:
         parents = [merged[path] for path in _list_ancestors(item.path) if path in merged]
         return any(item.verdict is Verdict.EQUAL or item.rule == parent.rule for parent in parents)
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from driftwarden.compare.explain import Decision, Verdict
+from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.string_rules import get_value_kind
 from driftwarden.core.redacted import PrintedPath
@@ -16,7 +16,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 
 _SCHEMA: Final = "the registry schema"
 _VALUE_RULES_ORIGIN: Final = "compare/values.py"
-"""The `Decision.origin` of the rules about single values, such as that "5" equals 5."""
+"""The `PathDecision.origin` of the rules about single values, such as that "5" equals 5."""
 
 
 class Explanation(NamedTuple):
@@ -41,7 +41,7 @@ class Explanation(NamedTuple):
         return {**fields, **{name: text for name, text in optional.items() if text}}
 
 
-def build_explanation(path: PrintedPath, root: PropertyContext, decision: Decision) -> Explanation:
+def build_explanation(path: PrintedPath, root: PropertyContext, decision: PathDecision) -> Explanation:
     """Add the kind of comparison to a decision, where its rule is defined, and the rule's evidence."""
     if not (decision.origin or decision.verdict is Verdict.DIFFERS):
         return Explanation(path, decision.verdict, decision.rule)
@@ -73,7 +73,7 @@ def _describe_comparison(prop: PropertyContext) -> str:
     return ""
 
 
-def _locate_general_rule(prop: PropertyContext, decision: Decision) -> str:
+def _locate_general_rule(prop: PropertyContext, decision: PathDecision) -> str:
     """Return the `Explanation.source` for a property that declares no comparison rule of its own.
 
     The first that applies is named:

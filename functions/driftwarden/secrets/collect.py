@@ -4,7 +4,7 @@ For example, a function's variable `DB_PASSWORD` has a plaintext value. Once the
 also masks it in another resource's description, or in an error from AWS.
 
 Terms:
-- Recorded: in the stack's state, either from the template or *observed* (read from AWS after a deploy).
+- Recorded: in the stack's state, either from the template or from cdkd's capture.
 - Credential: a value that is secret by its name or format.
 - `SecretMask`: a tree of the paths that are secret because the template has a reference or `***` there.
 - NoEcho: a secret template parameter. `no_echo_leaves` are the paths that use one, and `no_echo_patterns` are
@@ -45,15 +45,15 @@ _SEPARATORS: Final = re.compile(r"[/:|]")
 def collect_recorded_credentials(record: ResourceState) -> list[str]:
     """Return the plaintext credentials in a resource's state.
 
-    Includes attributes, values observed where the template has a reference or mask, and physical ids derived
+    Includes attributes, values captured where the template has a reference or mask, and physical ids derived
     from a secret. Excludes property values that are short, ARNs, references or masks.
     """
     credentials: list[str] = []
-    for properties in (record.properties, record.observed, record.attributes):
+    for properties in (record.properties, record.cdkd_capture, record.attributes):
         if properties:
             credentials += find_credentials(properties, record.resource_type)
     if may_contain_secrets(record):
-        credentials += filter(is_redactable, _iter_observed_secrets(record))
+        credentials += filter(is_redactable, _iter_captured_secrets(record))
         credentials += _get_secret_identifiers(record)
     return credentials
 
@@ -113,10 +113,10 @@ def _iter_no_echo_values(live: Properties, record: ResourceState, mask: SecretMa
         yield from extract_interpolated_secrets(pattern, text)
 
 
-def _iter_observed_secrets(record: ResourceState) -> Iterator[str]:
-    """Yield plaintext values observed at paths where the template has a reference or mask."""
+def _iter_captured_secrets(record: ResourceState) -> Iterator[str]:
+    """Yield plaintext values captured at paths where the template has a reference or mask."""
     mask = _build_mask(record.properties)
-    for properties in (record.observed, record.attributes):
+    for properties in (record.cdkd_capture, record.attributes):
         yield from iter_masked_strings(properties, mask)
         yield from extract_interpolated_secrets(record.properties, properties)
         for leaf in record.no_echo_leaves:

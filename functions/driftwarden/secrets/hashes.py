@@ -15,13 +15,13 @@ from typing import Final
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
 
 HASH_PATTERN: Final = r"^[1-9]\d{0,4}:[0-9a-f]{4}:[0-9a-f]{32}$"
-"""`length:prefix:digest`, such as `12:9f3a:<32 digits>`. The prefix is a short hash of the secret's start."""
+"""`length:prefix:hash`, such as `12:9f3a:<32 digits>`. The prefix is a short hash of the secret's start."""
 
 
 def hash_secret(key: bytes, secret: str) -> str:
     """Return a secret's entry (see `HASH_PATTERN`). Without the key, it shows only the length."""
-    digest = hmac.new(key, b"secret:" + _encode(secret), "sha256").hexdigest()[:32]
-    return f"{len(secret)}:{_hash_prefix(key, secret, 0)}:{digest}"
+    secret_hash = hmac.new(key, b"secret:" + _encode(secret), "sha256").hexdigest()[:32]
+    return f"{len(secret)}:{_hash_prefix(key, secret, 0)}:{secret_hash}"
 
 
 def get_secret_length(entry: str) -> int:

@@ -74,7 +74,7 @@ def _iter_serializations(document: Any) -> Iterator[str]:
 
 
 def extract_interpolated_secrets(recorded: Any, other: Any) -> Iterator[str]:
-    """Yield the substrings of a live or observed value that correspond to references in `recorded`.
+    """Yield the substrings of a live or captured value that correspond to references in `recorded`.
 
     For `postgres://u:{{resolve:...}}@h`, this is the text between the literal parts, provided that they still
     match. Maps, lists and JSON strings are searched recursively.

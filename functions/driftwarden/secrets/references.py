@@ -130,7 +130,7 @@ def may_contain_secrets(record: ResourceState) -> bool:
     if record.no_echo_leaves:
         return True
     try:
-        text = orjson.dumps((record.properties, record.observed))
+        text = orjson.dumps((record.properties, record.cdkd_capture))
     except TypeError:  # a lone surrogate or a huge integer, which orjson does not write
         return True
     return b"{{resolve:" in text or b"***" in text

@@ -33,10 +33,10 @@ NOT_READ_YET: Final[Properties] = {}
 
 
 def get_record_tokens(record: ResourceState) -> tuple[str, ...]:
-    """Return the distinct dynamic references in a resource's template and observed properties."""
+    """Return the distinct dynamic references in a resource's template and capture."""
     if not may_contain_secrets(record):
         return ()
-    property_maps = (record.properties, record.observed or {})
+    property_maps = (record.properties, record.cdkd_capture or {})
     return tuple(dict.fromkeys(token for properties in property_maps for token in iter_tokens(properties)))
 
 

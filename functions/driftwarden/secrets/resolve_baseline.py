@@ -1,8 +1,7 @@
 """Prepare a resource's baseline for comparison by resolving its dynamic references.
 
-The baseline is `record.observed` (read from AWS after a deploy) if it exists, or else the template's
-`record.properties`. The result has it in plaintext to compare (`values`) and with references in place of
-secrets (`display_values`). Its `mask` is the tree of secret paths.
+The result has the baseline in plaintext to compare (`values`) and with references in place of secrets
+(`display_values`). Its `mask` is the tree of secret paths.
 """
 
 from __future__ import annotations
@@ -96,7 +95,7 @@ def resolve_baseline(
     unresolved.add_unknown_values(needed_unknowns)
     resolved = property_resolver.resolve(baseline.values, ())
 
-    if record.observed is None:
+    if record.cdkd_capture is None:
         template = resolved
         mask = _extend_mask_to_aliases(record, resolved.mask)
         display_values = resolved.display_value

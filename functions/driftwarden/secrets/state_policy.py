@@ -61,9 +61,9 @@ def _has_new_placeholder(path: Path, value: Any, current: Any) -> bool:
 
 
 def find_secret_paths(record: ResourceState) -> frozenset[Path]:
-    """Return the paths of masks and references in template and observed properties, with their aliases."""
+    """Return the paths of masks and references in the template and the capture, with their aliases."""
     paths = {_normalize_path(leaf) for leaf in record.no_echo_leaves}
-    for properties in (record.properties, record.observed or {}):
+    for properties in (record.properties, record.cdkd_capture or {}):
         paths.update(_normalize_path(path) for path in _iter_placeholder_paths(properties, ()))
 
     aliases: list[Path] = []

@@ -38,7 +38,7 @@ class SubstitutedProperties:
 
 
 def substitute_documents(record: ResourceState, properties: Properties) -> SubstitutedProperties:
-    """Apply a resource's substitutions to its template or observed properties."""
+    """Apply a resource's substitutions to its template or capture."""
     values: dict[str, Any] = {}
     missing_variables: dict[str, re.Pattern[str]] = {}
     for name, source in get_type_rules(record.resource_type).substitutions.items():
@@ -57,7 +57,7 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
         else:
             values[name] = apply_substitutions(document, known)
         # Observed properties were read from AWS, so their variables are already replaced.
-        if missing is not None and properties is not record.observed:
+        if missing is not None and properties is not record.cdkd_capture:
             missing_variables[name] = missing
     if not values:
         return SubstitutedProperties(values=properties)

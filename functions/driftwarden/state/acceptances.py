@@ -2,7 +2,7 @@
 
 An acceptance ends when it expires, or when its property is "redeclared". For example, accepting a live
 `DelaySeconds` of 9 against a declared 1 holds until a deploy declares 5 or replaces the queue. To detect
-that, each entry has a digest of the declaration at the time (`digest_scope`).
+that, each entry has a hash of the declaration at the time (`hash_scope`).
 """
 
 import hashlib
@@ -21,7 +21,7 @@ from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, StackState
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
-from driftwarden.secrets.digests import digest_declaration, digest_lasting_child, digest_value
+from driftwarden.secrets.declaration_hashes import hash_declaration, hash_lasting_child, hash_value
 from driftwarden.state.bucket import FetchedObject, StateBucket, get_etag
 
 _ADVICE: Final = {
@@ -31,7 +31,7 @@ _ADVICE: Final = {
 
 
 class AcceptanceEntry(ExtensibleModel):
-    """A stored `Acceptance`. It applies while `declaration_digest` equals the path's `digest_scope`."""
+    """A stored `Acceptance`. It applies while `declaration_digest` equals the path's `hash_scope`."""
 
     path: tuple[str | int, ...] = Field(min_length=1)
     value: Any = None
@@ -49,7 +49,7 @@ class AcceptanceEntry(ExtensibleModel):
         if "value" in self.model_fields_set:
             value = self.value
         return Acceptance(
-            id=digest_value([self.path, self.accepted_at, repr(value)]),
+            id=hash_value([self.path, self.accepted_at, repr(value)]),
             path=self.path,
             value=value,
             hash=self.hash,
@@ -69,8 +69,8 @@ class AcceptanceEntry(ExtensibleModel):
     def is_redeclared(self, record: ResourceState) -> bool:
         """Return whether a deploy replaced the resource, or changed its declaration at the path.
 
-        The digest also changes if a value only becomes known or unknown, which is no deploy. So a failed
-        lookup gives False, and otherwise each form of the declaration must differ from the stored digest.
+        The hash also changes if a value only becomes known or unknown, which is no deploy. So a failed
+        lookup gives False, and otherwise each form of the declaration must differ from the stored hash.
         """
         unknown = (value.path[:1] for value in record.unknown_values if value.fixable)
         has_failed_lookup = record.id_error or self.path[:1] in unknown
@@ -83,10 +83,10 @@ class AcceptanceEntry(ExtensibleModel):
         # The value may have been unknown when it was accepted.
         if record.without_lookups:
             variants.append(record.without_lookups)
-        digests = {digest_scope(variant, self.path) for variant in variants}
+        hashes = {hash_scope(variant, self.path) for variant in variants}
         # Release 0.6.0 used the physical id for every path.
-        digests.update(_digest_scope(variant, variant.physical_id, self.path) for variant in variants)
-        return self.declaration_digest not in digests
+        hashes.update(_hash_scope(variant, variant.physical_id, self.path) for variant in variants)
+        return self.declaration_digest not in hashes
 
 
 ResourceEntries: TypeAlias = dict[str, list[AcceptanceEntry]]
@@ -112,20 +112,20 @@ class AcceptanceDocument(VersionedModel, ExtensibleModel):
         return False
 
 
-def digest_scope(record: ResourceState, path: Path) -> str:
-    """Digest the resource's identity and its declaration at a path. Stored entries have this digest."""
-    return _digest_scope(record, digest_lasting_child(record, path) or record.physical_id, path)
+def hash_scope(record: ResourceState, path: Path) -> str:
+    """Hash the resource's identity and its declaration at a path. Stored entries have this hash."""
+    return _hash_scope(record, hash_lasting_child(record, path) or record.physical_id, path)
 
 
-def _digest_scope(record: ResourceState, resource_id: str, path: Path) -> str:
+def _hash_scope(record: ResourceState, resource_id: str, path: Path) -> str:
     identity = [
         record.resource_type,
         resource_id + record.stack_instance_id,
-        digest_declaration(record, path),
+        hash_declaration(record, path),
     ]
     if not path or has_elements(get_property(record.resource_type, path[:-1])):
-        return digest_value(identity)
-    return digest_value([*identity, path[0] in record.properties])
+        return hash_value(identity)
+    return hash_value([*identity, path[0] in record.properties])
 
 
 def attach_acceptances(bucket: StateBucket, key: str, state: StackState) -> StackState:
@@ -152,8 +152,8 @@ def attach_acceptances(bucket: StateBucket, key: str, state: StackState) -> Stac
 
 def _list_inherited(departed: Sequence[AcceptanceEntry], record: ResourceState) -> list[AcceptanceEntry]:
     """Return the entries of former resources for the children that this resource defines now."""
-    lasting = (entry for entry in departed if digest_lasting_child(record, entry.path))
-    return [entry for entry in lasting if entry.declaration_digest == digest_scope(record, entry.path)]
+    lasting = (entry for entry in departed if hash_lasting_child(record, entry.path))
+    return [entry for entry in lasting if entry.declaration_digest == hash_scope(record, entry.path)]
 
 
 def fetch_replaceable(bucket: StateBucket, key: str) -> FetchedObject | None:
@@ -185,9 +185,9 @@ def update_acceptances(
         try:
             previous = _parse_document(stored.body, stack_arn)
         except InvalidObjectError as error:
-            digest = hashlib.sha256(stored.body).hexdigest()[:12]
+            body_hash = hashlib.sha256(stored.body).hexdigest()[:12]
             with suppress(StateConflict):  # An earlier attempt made the copy.
-                bucket.put(f"{key}.{error.condition}-{digest}", stored.body, etag=None)
+                bucket.put(f"{key}.{error.condition}-{body_hash}", stored.body, etag=None)
 
     resources = {name: entries for name, entries in update(previous.resources).items() if entries}
     body = previous.model_copy(update={"stack_arn": stack_arn, "resources": resources}).to_json_bytes()

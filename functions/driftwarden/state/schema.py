@@ -105,7 +105,7 @@ class ResourceRow(StateModel):
             resource_type=self.resource_type,
             physical_id=self.physical_id or "",
             properties=self.properties,
-            observed=self.observed_properties,
+            cdkd_capture=self.observed_properties,
             attributes=self.attributes or {},
             provisioned_by=self.provisioned_by or "sdk",
             baseline_refused=self.observed_baseline_refused is True,

@@ -30,7 +30,7 @@ from driftwarden.findings.model import FindingEnd, FindingState
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.state.acceptances import digest_scope
+from driftwarden.state.acceptances import hash_scope
 from driftwarden.unmanaged.creations import CREATED_TYPES
 from driftwarden.unmanaged.watchlist import REVISION, UnmanagedResource
 
@@ -74,7 +74,7 @@ def select_differences(
         record = scanner.state.records[result.record.logical_id]
         differences = []
         for item in _list_differences(resources[record.logical_id], result, rater):
-            expectation = Expectation(acceptance_scope=digest_scope(record, result.mask_path(item)))
+            expectation = Expectation(acceptance_scope=hash_scope(record, result.mask_path(item)))
             evidence = Evidence(expectation=expectation, observation=Observation())
             differences.append(replace(item, revertible=False, parent=None, evidence=evidence))
         selected.append(replace(result, differences=tuple(differences), duplicate_paths=frozenset()))

@@ -187,7 +187,7 @@ def test_fleet_leaves_out_a_cdkd_stack_with_the_ids_of_a_cloudformation_stack() 
     assert (is_valid_ref(real.ref), is_valid_ref(forged.ref)) == (True, False)
 
 
-def test_stacks_with_the_same_digest_are_an_error() -> None:
+def test_stacks_with_the_same_hash_are_an_error() -> None:
     seen: dict[str, StackId] = {}
     stacks = (replace(SHOP, name=f"Shop~Child{number}") for number in range(100_000))
     pair = next(

@@ -82,7 +82,7 @@ def find_missed_edits(name: str, path: tuple[str, ...], prop: PropertyContext) -
                     resource_type=name,
                     physical_id="r",
                     properties=baseline,
-                    observed=observed,
+                    cdkd_capture=observed,
                 )
                 context = ComparisonContext(region=REGION, account_id=ACCOUNT, siblings={"R": record})
                 if not compare(record, baseline, live, context).changes:

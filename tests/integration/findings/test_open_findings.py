@@ -118,7 +118,7 @@ def test_finding_is_not_alerted_again_when_its_path_is_masked_and_unmasked(stack
 
 
 @pytest.mark.parametrize("has_key", [True, False])
-def test_history_has_no_secret_and_no_digest_that_reveals_one(
+def test_history_has_no_secret_and_no_hash_that_reveals_one(
     stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, *, has_key: bool
 ) -> None:
     monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key" if has_key else "")
@@ -405,7 +405,7 @@ def test_edit_of_a_recreated_resource_alerts_without_a_key(monkeypatch: pytest.M
     assert alert_edit(stack, "Queue").state == "new"
 
 
-def test_history_with_a_damaged_digest_is_invalid(stack: WatchedStack) -> None:
+def test_history_with_a_damaged_hash_is_invalid(stack: WatchedStack) -> None:
     expectation = alert_edit(stack, "Queue").evidence.expectation
     assert expectation
     body = stack.objects[stack.get_key(HISTORY)].replace(expectation.resource.encode(), b"damaged")

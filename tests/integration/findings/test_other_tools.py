@@ -10,8 +10,8 @@ import pytest
 
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ResourceState
-from driftwarden.secrets.digests import digest_lasting_child
-from driftwarden.state.acceptances import AcceptanceEntry, _digest_scope
+from driftwarden.secrets.declaration_hashes import hash_lasting_child
+from driftwarden.state.acceptances import AcceptanceEntry, _hash_scope
 from tests.support.cloudformation.account import Account
 
 Scanner = Callable[..., list[Any]]
@@ -78,13 +78,13 @@ def test_acceptance_of_an_earlier_release_still_applies_to_a_stage() -> None:
         path=TRACING,
         accepted_by="alice",
         accepted_at="2026-12-01T00:00:00Z",
-        declaration_digest=_digest_scope(record, "d1", TRACING),
+        declaration_digest=_hash_scope(record, "d1", TRACING),
     )
     assert not entry.is_redeclared(record)
 
     other_api = replace(record, properties=properties | {"RestApiId": "other"})
-    assert digest_lasting_child(record, TRACING) != digest_lasting_child(other_api, TRACING)
-    assert not digest_lasting_child(record, ("DefinedStages", "prod", "DeploymentId"))
+    assert hash_lasting_child(record, TRACING) != hash_lasting_child(other_api, TRACING)
+    assert not hash_lasting_child(record, ("DefinedStages", "prod", "DeploymentId"))
 
 
 def test_amplify_table_is_read_as_a_table(account: Account) -> None:

@@ -132,11 +132,11 @@ class TestDirectExecutorInvocation:
             gate.execute(plan)
         assert is_unmodified(gate)
 
-    def test_matching_digest_without_approver_is_rejected(
+    def test_matching_hash_without_approver_is_rejected(
         self, gate: GateHarness, plan: dict[str, Any]
     ) -> None:
         """Simulates a stolen task token."""
-        from driftwarden.remediation.model.digest import compute_digest
+        from driftwarden.remediation.model.hashes import compute_hash
 
         forged = make_decision(plan, by="d-9")
         gate.states.start(f"{DECIDE}:d-9", {"planId": "0" * 64, "decision": "approve", "reason": "another"})
@@ -144,7 +144,7 @@ class TestDirectExecutorInvocation:
         reference = {
             "decision": "approve",
             "execution": forged["execution"],
-            "digest": compute_digest(forged),
+            "digest": compute_hash(forged),
         }
         gate.states.enter(f"{RUN}:{plan['name']}", "Execute", decision=reference)
         with pytest.raises(UnverifiedInvocationError):

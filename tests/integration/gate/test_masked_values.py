@@ -46,7 +46,7 @@ def test_unchanged_masked_value_is_reverted(edited: GateHarness) -> None:
 def test_changed_masked_value_needs_a_new_request(edited: GateHarness) -> None:
     plan = open_request(edited, findings=[FINDING])
     set_secret(edited, SECOND)
-    # The plan id is the same, so a second request must not replace the digests of the open one.
+    # The plan id is the same, so a second request must not replace the hashes of the open one.
     assert edited.plan(findings=[FINDING])["outcome"] == "alreadyOpen"
     assert approve(edited, plan) == {"changedSincePlanned": 1}
     assert get_tags(edited, "Orders") == {"API_KEY": SECOND}
@@ -65,7 +65,7 @@ def test_changed_masked_value_is_not_removed(gate: GateHarness) -> None:
     assert get_tags(gate, "Orders") == {"API_KEY": SECOND}
 
 
-def test_masked_value_is_kept_if_the_request_has_no_digest(
+def test_masked_value_is_kept_if_the_request_has_no_hash(
     edited: GateHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("SNAPSHOT_KEY_ARN")

@@ -44,7 +44,7 @@ def test_nothing_drifted_means_nothing_to_revert(gate: GateHarness) -> None:
     assert gate.plan()["outcome"] == "nothingToRevert"
 
 
-def test_a_plan_is_stored_under_the_digest_of_its_content(gate: GateHarness) -> None:
+def test_a_plan_is_stored_under_the_hash_of_its_content(gate: GateHarness) -> None:
     gate.drift()
     response = gate.plan()
     (stored,) = gate.list_documents("plans")

@@ -49,7 +49,7 @@ def get_plan_paths(plan: AcceptPlan) -> tuple[list[str], list[str]]:
     ]
 
 
-def test_accept_updates_only_the_observed_baseline(sandbox: Sandbox, queue: str) -> None:
+def test_accept_updates_only_the_capture(sandbox: Sandbox, queue: str) -> None:
     edit(queue, VisibilityTimeout="77")
     sandbox.accept()
     row = sandbox.document["resources"]["Queue"]
@@ -58,7 +58,7 @@ def test_accept_updates_only_the_observed_baseline(sandbox: Sandbox, queue: str)
     assert sandbox.find_drift() == {}
 
 
-def test_accept_updates_the_template_without_an_observed_baseline(sandbox: Sandbox, queue: str) -> None:
+def test_accept_updates_the_template_without_a_capture(sandbox: Sandbox, queue: str) -> None:
     sandbox.record("Queue", "AWS::SQS::Queue", queue, {"VisibilityTimeout": 60}, observed=False)
     edit(queue, VisibilityTimeout="77", DelaySeconds="3")
     sandbox.accept()

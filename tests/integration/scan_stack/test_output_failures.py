@@ -121,7 +121,7 @@ def test_internal_error_of_a_sink_does_not_stop_the_alert(
     [
         "compare.severity.classify.StackClassifier.classify",
         "scan.resource.result.build_finding",
-        "scan.snapshots.expected_values.read_capture",
+        "scan.snapshots.expected_values.read_undeclared_values",
         "scan.snapshots.open_findings.checker.OpenFindingChecker.check",
     ],
 )

@@ -39,7 +39,7 @@ class Deployed:
             resource_type=f"AWS::{self.kind}",
             physical_id="app",
             properties=self.template,
-            observed=capture,
+            cdkd_capture=capture,
         )
         state = StackState(
             ref=StackRef("Shop", REGION),

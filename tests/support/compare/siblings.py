@@ -60,7 +60,7 @@ class SiblingCase:
         return {rest: [self.manual_element]} if rest else [self.manual_element]
 
     def build_observed(self, *elements: Any) -> dict[str, Any]:
-        """Build an observed baseline that contains the given elements."""
+        """Build a capture that contains the given elements."""
         first, _, rest = self.path.partition(".")
         if rest and not elements:
             return {first: {}}

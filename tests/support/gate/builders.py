@@ -10,7 +10,7 @@ from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
     PlanDocument,
-    ResourceResult,
+    ResourceRevertResult,
     RunOutcome,
     Verification,
 )
@@ -95,7 +95,7 @@ def make_decision(**fields: Any) -> Decision:
     return Decision.model_validate(RUN_FIELDS | defaults | fields)
 
 
-def make_result(status: str = "reverted", **fields: Any) -> ResourceResult:
+def make_result(status: str = "reverted", **fields: Any) -> ResourceRevertResult:
     defaults = {
         "logical_id": "Orders",
         "type": "AWS::SQS::Queue",
@@ -105,7 +105,7 @@ def make_result(status: str = "reverted", **fields: Any) -> ResourceResult:
         "at": "2025-01-31T08:20:00Z",
         "execution": EXECUTION,
     }
-    return ResourceResult.model_validate(RUN_FIELDS | defaults | fields)
+    return ResourceRevertResult.model_validate(RUN_FIELDS | defaults | fields)
 
 
 def make_verification(

@@ -49,7 +49,7 @@ def make_finding(
     is_end_unchecked: bool = False,
     **fields: Any,
 ) -> TrackedFinding:
-    """Return a finding of stack A that had one value for each level. Revision 1 has the digest "1"."""
+    """Return a finding of stack A that had one value for each level. Revision 1 has the hash "1"."""
     values = tuple(
         ConfirmedValue(revision=number, level=level, digest=str(number), seen_at=EARLIER)
         for number, level in enumerate(levels, 1)

@@ -99,7 +99,7 @@ _CLIENTS = Clients(region=REGION)
 def read(responses: StubResponses) -> ResourceReader:
     """Return a function that reads one resource in REGION.
 
-    Properties have the format of cdkd's observed properties, or of a template if `captured` is false.
+    Properties have the format of cdkd's capture, or of a template if `captured` is false.
     """
 
     def run(
@@ -110,7 +110,7 @@ def read(responses: StubResponses) -> ResourceReader:
         captured: bool = True,
     ) -> ReadResult:
         record = make_record("Subject", resource_type, physical_id, properties)
-        record = replace(record, observed={} if captured else None)
+        record = replace(record, cdkd_capture={} if captured else None)
         access = ReadAccess(region=REGION, clients=_CLIENTS, rate_limiter=RateLimiter())
         return read_resource(record, access, {"Subject": record, **(siblings or {})})
 

@@ -87,5 +87,5 @@ class WriteLog:
         properties = {**update.record.properties, **update.desired}
         scope = ArnScope(partition="aws", region=update.region, account=self._account)
         return build_session_policy(
-            replace(update.record, properties=properties, observed=update.live), scope
+            replace(update.record, properties=properties, cdkd_capture=update.live), scope
         )

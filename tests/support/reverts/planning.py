@@ -35,7 +35,7 @@ def plan_subject(
         resource_type=resource_type,
         physical_id="subject",
         properties=template if template is not None else observed or {},
-        observed=observed,
+        cdkd_capture=observed,
         no_echo_leaves=leaves,
         **fields,
     )
@@ -73,7 +73,7 @@ def plan_subject_removal(
         resource_type=resource_type,
         physical_id="subject",
         properties=template or {},
-        observed=observed,
+        cdkd_capture=observed,
     )
     scanner = make_scanner(record, siblings, "report")
     with patch(

@@ -28,9 +28,9 @@ from driftwarden.core.model import (
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.findings.parts import Timeline, TrackedEvidence
+from driftwarden.findings.value_hashes import hash_shown_value
 from driftwarden.remediation.accept import build_entry
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
@@ -79,7 +79,7 @@ class ScannerMemory:
                 path=path,
                 kind=item.kind,
                 level=SeverityLevel.MEDIUM,
-                digest=digest_live_value(result.redact(item).live),
+                digest=hash_shown_value(result.redact(item).live),
                 state=FindingState.NEW,
                 timeline=Timeline(first_seen=_NOW, last_seen=_NOW, since=_NOW),
                 evidence=TrackedEvidence(
@@ -130,7 +130,7 @@ class WatchedResource(ScannerMemory):
         self.record = replace(
             self.record,
             properties=declared,
-            observed=live if self._is_cdkd else None,
+            cdkd_capture=live if self._is_cdkd else None,
             deployed_at=None if self._is_cdkd else _START + timedelta(days=self._deployments),
         )
 
@@ -142,9 +142,9 @@ class WatchedResource(ScannerMemory):
         finding = self._last_scan[1].redact(item)
         entry = build_entry(finding, finding.value_hash, "", accepted_by="ann")
         acceptance = replace(entry.to_acceptance(), id=str(self._acceptances))
-        if item.revertible and item.path[0] in (record.observed or ()):
-            observed = replace_element(record.resource_type, record.observed, item.path, item.live)
-            record = replace(record, observed=observed)
+        if item.revertible and item.path[0] in (record.cdkd_capture or ()):
+            observed = replace_element(record.resource_type, record.cdkd_capture, item.path, item.live)
+            record = replace(record, cdkd_capture=observed)
         self.record = record
         self.acceptances = (acceptance,)
 

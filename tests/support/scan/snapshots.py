@@ -27,9 +27,9 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.property_paths import iter_leaves, map_leaves
 from driftwarden.core.unknown_values import format_unknown
-from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.findings.parts import Timeline, TrackedEvidence
+from driftwarden.findings.value_hashes import hash_shown_value
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.prefetch_cache import PrefetchedResponses
 from driftwarden.scan.read.quotas import RateLimiter
@@ -37,11 +37,11 @@ from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, create
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.capture import read_capture
-from driftwarden.scan.snapshots.correct_values import digest_correct_values
+from driftwarden.scan.snapshots.correct_values import hash_correct_values
 from driftwarden.scan.snapshots.deployments import describe_deployment
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.origin import OriginFinder
+from driftwarden.scan.snapshots.undeclared_values import read_undeclared_values
 from driftwarden.secrets import OfflineResolver
 
 QUEUE = "AWS::SQS::Queue"
@@ -166,12 +166,12 @@ class Scan:
         return self.change(differences=differences)
 
     def describe_deployment(self) -> DeploymentSnapshot:
-        read = read_capture(self.result, self.record)
+        read = read_undeclared_values(self.result, self.record)
         return describe_deployment(self.encoder, self.scanner.state.origin, read)
 
     def build_snapshot(self, **fields: Any) -> ResourceSnapshot:
         """Return what a first scan stores, without the hashes of hidden values."""
-        correct = digest_correct_values(self.result, self.encoder, self.scanner.context)
+        correct = hash_correct_values(self.result, self.encoder, self.scanner.context)
         fields = {"deployment": self.describe_deployment(), "correct_values": correct, **fields}
         return ResourceSnapshot(captured_at=NOW, values={}, **fields)
 
@@ -192,7 +192,7 @@ def build_finding(
         type=QUEUE,
         path=path,
         level=SeverityLevel.MEDIUM,
-        digest=digest_live_value(live),
+        digest=hash_shown_value(live),
         state=FindingState.NEW,
         timeline=Timeline(first_seen=NOW, last_seen=NOW, since=NOW),
         evidence=TrackedEvidence(expectation=before, observation=seen, from_snapshot=from_snapshot),

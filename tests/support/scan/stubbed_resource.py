@@ -44,7 +44,7 @@ class StubbedResource(ScannerMemory):
         self.siblings = siblings
         self._stack_arn = "arn"
         if source == "cdkd":
-            self.record = replace(record, observed=record.properties)
+            self.record = replace(record, cdkd_capture=record.properties)
             self._stack_arn = ""
 
         responses["sts:GetCallerIdentity"] = {"Account": ACCOUNT, "Arn": f"arn:aws:iam::{ACCOUNT}:user/ann"}
@@ -82,7 +82,7 @@ class StubbedResource(ScannerMemory):
         """Make the snapshot that of a release which did not read a property or collection."""
         assert self.snapshot and self.snapshot.deployment
         deployment = self.snapshot.deployment
-        observed = {key: value for key, value in (deployment.observed or {}).items() if key != name}
+        observed = {key: value for key, value in (deployment.undeclared_values or {}).items() if key != name}
         formats = {key: value for key, value in deployment.read_formats.items() if key != name}
-        deployment = deployment.model_copy(update={"observed": observed, "read_formats": formats})
+        deployment = deployment.model_copy(update={"undeclared_values": observed, "read_formats": formats})
         self.snapshot = self.snapshot.model_copy(update={"deployment": deployment})

@@ -38,7 +38,7 @@ class FakeResolver(OfflineResolver):
 
 def build_record(properties: Any, observed: Any = None, **extra: Any) -> ResourceState:
     fields = {"logical_id": "Subject", "resource_type": "AWS::Test::Thing", "physical_id": "subject", **extra}
-    return ResourceState(properties=properties, observed=observed, **fields)
+    return ResourceState(properties=properties, cdkd_capture=observed, **fields)
 
 
 def build_findings(

@@ -1,18 +1,18 @@
 """The layout of `status` and `history`."""
 
-from driftwarden.cli.output.listing import Entry, describe_location, format_entries
+from driftwarden.cli.output.listing import ListingEntry, describe_location, format_entries
 
 
-def build_entry(text: str, stack: str, region: str) -> Entry:
+def build_entry(text: str, stack: str, region: str) -> ListingEntry:
     location = describe_location(stack=stack, account="111122223333", region=region)
-    return Entry(label="low", lines=[[text, *location], [""]], scope=location)
+    return ListingEntry(label="low", lines=[[text, *location], [""]], scope=location)
 
 
 def test_only_what_all_entries_share_moves_to_the_heading() -> None:
     entries = [
         build_entry("a tag was added", "Shop", "eu-west-1"),
         build_entry("the queue was deleted", "Shop", "us-east-1"),
-        Entry(label="not readable", lines=[["another account"]]),
+        ListingEntry(label="not readable", lines=[["another account"]]),
     ]
     assert [line.text for line in format_entries(entries, 50)] == [
         "stack Shop  account 111122223333",

@@ -38,7 +38,7 @@ def diff() -> Diff:
         physical_id: str = "subject",
     ) -> ComparisonResult:
         subject = build_record(
-            "Subject", resource_type, properties=template, observed=observed, physical_id=physical_id
+            "Subject", resource_type, properties=template, cdkd_capture=observed, physical_id=physical_id
         )
         siblings = {f"N{number}": other for number, other in enumerate(neighbours)}
         context = ComparisonContext(

@@ -112,7 +112,7 @@ def test_only_false_flags_may_be_omitted(diff: Diff) -> None:
     assert diff("AWS::Amplify::Branch", {"EnableAutoBuild": True}, {}).changes
 
 
-def test_missing_observed_property_is_drift(diff: Diff) -> None:
+def test_missing_captured_property_is_drift(diff: Diff) -> None:
     before: Mapping[str, Any] = {"IsLogging": True, "IncludeGlobalServiceEvents": False}
     result = diff("AWS::CloudTrail::Trail", before, {}, observed=before)
     assert {change.path for change in result.changes} == {("IsLogging",), ("IncludeGlobalServiceEvents",)}

@@ -45,7 +45,7 @@ def run_comparison(resource_type: str, baseline: Any, live: Any, *, observed: bo
         resource_type=resource_type,
         physical_id="r",
         properties=baseline,
-        observed=baseline if observed else None,
+        cdkd_capture=baseline if observed else None,
     )
     context = ComparisonContext(region="eu-west-1", account_id=None, siblings={"R": record})
     return compare(record, baseline, live, context)

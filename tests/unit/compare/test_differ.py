@@ -39,7 +39,7 @@ def test_top_level_properties_that_only_aws_has_are_not_drift(diff: Diff) -> Non
     assert diff(QUEUE, {}, live, observed={"VisibilityTimeout": 30}).changes == ()
 
 
-def test_a_nested_key_that_only_aws_has_is_drift_on_an_observed_baseline_only(diff: Diff) -> None:
+def test_a_nested_key_that_only_aws_has_is_drift_on_a_capture_only(diff: Diff) -> None:
     before = {"Environment": {"Variables": {"MODE": "live"}}}
     after = {"Environment": {"Variables": {"MODE": "live", "EXTRA": "1"}}}
     assert diff("AWS::Lambda::Function", before, after).changes == ()

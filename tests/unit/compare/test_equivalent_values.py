@@ -154,7 +154,7 @@ def test_declared_alias_matches_only_its_target_key(diff: Diff, make_sibling: Ma
         assert diff("AWS::SNS::Topic", template, other, observed=observed, neighbours=(alias,)).changes
 
 
-def test_observed_alias_is_compared_exactly(diff: Diff) -> None:
+def test_captured_alias_is_compared_exactly(diff: Diff) -> None:
     before = {"KmsMasterKeyId": "alias/aws/sns"}
     assert diff("AWS::SNS::Topic", before, {"KmsMasterKeyId": KEY}, observed=before).changes
 

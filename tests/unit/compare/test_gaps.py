@@ -17,7 +17,7 @@ def get_reasons(kind: str, declared: Any, live: Any, captured: Any = None) -> di
         resource_type=f"AWS::{kind}",
         physical_id="r",
         properties=declared,
-        observed=captured,
+        cdkd_capture=captured,
     )
     return {entry.path: entry.reason for entry in find_gaps(record, live)}
 
@@ -89,7 +89,7 @@ def test_unknown_field_is_a_gap_if_only_one_element_lacks_it() -> None:
 
 
 @pytest.mark.parametrize(("live", "drifted"), [({"Days": 1}, False), ({"Days": 2}, True), (None, True)])
-def test_unobserved_field_is_compared_with_template_even_if_null(
+def test_uncaptured_field_is_compared_with_template_even_if_null(
     diff: Diff, live: Any, drifted: bool
 ) -> None:
     def lock(**members: Any) -> dict[str, Any]:

@@ -60,7 +60,7 @@ def test_formatting_is_ignored_and_edits_are_drift(diff: Diff, captured: bool) -
     assert {kind for kind, text in EDITED.items() if not changed(text)} == set()
 
 
-def test_missing_description_is_drift_only_with_observed_baseline(diff: Diff) -> None:
+def test_missing_description_is_drift_only_with_capture(diff: Diff) -> None:
     before, after = {"Definition": SCHEMA}, {"Definition": SCHEMA.replace('"One item"', "")}
     assert diff(KIND, before, after).changes == ()
     assert diff(KIND, before, after, observed=before).changes

@@ -360,7 +360,7 @@ def test_numeric_operator_list_is_ordered(diff: Diff) -> None:
     assert diff("AWS::Events::Rule", rule(">", 0, "<", 5), rule("<", 0, ">", 5)).changes
 
 
-def test_scalar_lists_are_unordered_with_observed_baseline(diff: Diff) -> None:
+def test_scalar_lists_are_unordered_with_capture(diff: Diff) -> None:
     before, after = _build_trigger("main", "release/*"), _build_trigger("release/*", "main")
     assert diff("AWS::CodePipeline::Pipeline", before, after, observed=before).changes == ()
     for other in (

@@ -274,7 +274,7 @@ class TestLoadBalancerAttributes:
         baseline = None if observed is None else {"LoadBalancerAttributes": observed}
         return diff(self.KIND, template, {"LoadBalancerAttributes": live}, observed=baseline).changes
 
-    def test_undeclared_attribute_is_compared_only_if_observed(self, diff: Diff) -> None:
+    def test_undeclared_attribute_is_compared_only_if_captured(self, diff: Diff) -> None:
         off = {**self.HTTP2, "Value": "false"}
         assert self.get_changes(diff, [self.HTTP2, self.TIMEOUT]) == ()
         assert self.get_changes(diff, [self.HTTP2, self.TIMEOUT], observed=[self.TIMEOUT]) == ()

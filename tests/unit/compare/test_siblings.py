@@ -54,7 +54,7 @@ def test_sibling_of_another_resource_does_not_apply(
 
 
 @pytest.mark.parametrize("case_name", LIST_CASES)
-def test_sibling_owned_element_is_ignored_alongside_observed_elements(
+def test_sibling_owned_element_is_ignored_alongside_captured_elements(
     diff: Diff, make_sibling: MakeSibling, case_name: str
 ) -> None:
     case = SIBLING_CASES[case_name]

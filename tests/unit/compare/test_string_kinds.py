@@ -155,7 +155,7 @@ def test_json_in_user_text_is_compared_verbatim(diff: Diff, kind: str) -> None:
         assert diff(resource_type, build(before), build(after), observed=observed).changes
 
 
-def test_template_normalization_does_not_apply_to_observed_baseline(diff: Diff) -> None:
+def test_template_normalization_does_not_apply_to_capture(diff: Diff) -> None:
     for kind, name, before, after in (
         ("AWS::Glue::Crawler", "Role", f"arn:aws:iam::{ACCOUNT}:role/crawler", "crawler"),
         ("AWS::Lambda::Alias", "FunctionName", f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:f", "f"),

@@ -12,11 +12,11 @@ from driftwarden.core.evidence import Observation
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.authors import MAX_EDITS, track_authors
-from driftwarden.findings.digests import identify_value
 from driftwarden.findings.edits import Author, AuthorState, Edit, Writer
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import ConfirmedValue, FindingState, Revisions, TrackedFinding
 from driftwarden.findings.parts import Attribution, Timeline, TrackedEvidence
+from driftwarden.findings.value_hashes import identify_value
 from tests.support.scan.fake_cloudtrail import NOW, TIMEOUT
 from tests.support.tables import table
 

@@ -17,7 +17,7 @@ from driftwarden.findings.outbox import queue_events
 from driftwarden.findings.rules import (
     RuleRecord,
     describe_rule,
-    digest_rule,
+    hash_rule,
     identify_rule,
     rate_removal,
     track_rules,
@@ -248,7 +248,7 @@ FOREIGN_RULE = parse_rule(logical_id="Queue", stack="B")
     {
         "known": (RULE, False, {}, False),
         "missed by the stack": (RULE, True, {}, True),
-        "known to the stack": (RULE, True, {digest_rule(RULE): ""}, False),
+        "known to the stack": (RULE, True, {hash_rule(RULE): ""}, False),
         "stack was never scanned": (RULE, True, None, False),
         "for another stack": (FOREIGN_RULE, True, {}, False),
     },

@@ -9,10 +9,10 @@ from driftwarden.core.findings import Gap, GapCause, Suppression, SuppressionKin
 from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, UnknownValue
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.findings.closing import update_unreported
-from driftwarden.findings.digests import identify_value
 from driftwarden.findings.ends import find_end, is_still_closed
 from driftwarden.findings.model import SCAN_FAILURE_ID, FindingEnd, FindingState, TrackedFinding
 from driftwarden.findings.revisions import confirm_end, confirm_value, track_rating
+from driftwarden.findings.value_hashes import identify_value
 from driftwarden.reports.document import ScanReport
 from tests.support.findings.scans import (
     DEPLOYING,

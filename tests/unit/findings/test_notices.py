@@ -9,7 +9,6 @@ from driftwarden.core.findings import WITHHELD_BY, Gap, Suppression, Suppression
 from driftwarden.core.model import Outcome, ResourceState, SeverityLevel, StateOrigin, UnknownValue
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.findings.coverage import track_coverage
-from driftwarden.findings.digests import identify_value
 from driftwarden.findings.failed_stacks import track_failure
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lost_watch import track_lost_watch
@@ -17,6 +16,7 @@ from driftwarden.findings.model import COVERAGE_GAP_ID, FindingState, TrackedFin
 from driftwarden.findings.notices import track_notices
 from driftwarden.findings.reverts import check_reverts
 from driftwarden.findings.suppression_notices import iter_suppression_notices
+from driftwarden.findings.value_hashes import identify_value
 from driftwarden.findings.withheld import track_withheld_reads
 from driftwarden.reports.document import Notice, ScanReport
 from tests.support.findings.scans import (

@@ -12,7 +12,7 @@ from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
     PlanDocument,
-    ResourceResult,
+    ResourceRevertResult,
     Verification,
     VerificationStatus,
     VerifiedResource,
@@ -93,15 +93,17 @@ def decision(
 
 
 @pytest.fixture
-def result(decision: Decision) -> Callable[..., ResourceResult]:
-    def make(name: str, status: RevertStatus = RevertStatus.REVERTED, **overrides: Any) -> ResourceResult:
+def result(decision: Decision) -> Callable[..., ResourceRevertResult]:
+    def make(
+        name: str, status: RevertStatus = RevertStatus.REVERTED, **overrides: Any
+    ) -> ResourceRevertResult:
         defaults: dict[str, Any] = {
             "reason": "",
             "remaining": [],
             "at": "2025-01-31T08:20:00Z",
             "execution": EXECUTION,
         }
-        return ResourceResult.model_validate(
+        return ResourceRevertResult.model_validate(
             {
                 **_get_run_fields(decision),
                 "logicalId": name,

@@ -17,7 +17,7 @@ from botocore.exceptions import ConnectionClosedError
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, GateError, UnknownPlan
 from driftwarden.fleet.deployment import Deployment
-from driftwarden.fleet.region_search import CloudFormationStack
+from driftwarden.fleet.region_search import DescribedStack
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.client import ApprovalClient, GateResources, PlanRecord
 from driftwarden.gate.documents import Decision, RunOutcome
@@ -136,7 +136,7 @@ def test_failure_without_cause_reports_status(make_client: Callable[[FakeService
 def test_deployment_without_gate_is_an_error(
     outputs: Any, message: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    main = CloudFormationStack(name="Driftwarden", status="CREATE_COMPLETE", description="", outputs=outputs)
+    main = DescribedStack(name="Driftwarden", status="CREATE_COMPLETE", description="", outputs=outputs)
     clients = Clients()
     found = Deployment(clients=clients, main=main)
     monkeypatch.setattr("driftwarden.gate.client.find_deployment", lambda *_: found)

@@ -14,7 +14,7 @@ from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
     PlanDocument,
-    ResourceResult,
+    ResourceRevertResult,
     RunOutcome,
     RunStatus,
     Verification,
@@ -35,7 +35,7 @@ def test_documents_validate_and_round_trip(
     plan: PlanDocument,
     approval: Callable[..., ApprovalRequest],
     decision: Decision,
-    result: Callable[..., ResourceResult],
+    result: Callable[..., ResourceRevertResult],
     verification: Callable[..., Verification],
 ) -> None:
     verified = verification(Orders=VerificationStatus.IN_SYNC)
@@ -71,6 +71,6 @@ def test_documents_validate_and_round_trip(
         assert DOCUMENT_MODELS[name].model_validate(stored) == document
 
 
-def test_absent_value_is_omitted(result: Callable[..., ResourceResult]) -> None:
+def test_absent_value_is_omitted(result: Callable[..., ResourceRevertResult]) -> None:
     built = result("Orders", remaining=[{"path": "P", "to": None}])
     assert json.loads(built.to_json_bytes())["remaining"] == [{"path": "P", "to": None}]

@@ -13,7 +13,7 @@ from driftwarden.core.errors import GateError
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import Properties
 from driftwarden.gate.audit_store import AuditStore
-from driftwarden.gate.documents import ResourceResult
+from driftwarden.gate.documents import ResourceRevertResult
 from driftwarden.gate.executor import PlanExecutor
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import PlanEntry
@@ -96,7 +96,7 @@ class Case:
     has_requested_values: Callable[[PlanEntry], bool] = lambda entry: entry.logical_id == "Orders"
     lock_error: Exception | None = None
 
-    def execute(self) -> tuple[ResourceResult, list[str]]:
+    def execute(self) -> tuple[ResourceRevertResult, list[str]]:
         """Return the stored result, and the written paths."""
         plan = make_document(*self.approved, scope=self.scope)
         store = AuditStore(MemoryBucket())

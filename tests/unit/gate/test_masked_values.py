@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from unittest.mock import Mock
 
-from driftwarden.gate.masked_values import digest_masked_values, load_masked_value_check
+from driftwarden.gate.masked_values import hash_masked_values, load_masked_value_check
 from driftwarden.remediation.model.plan import PlanContent
 from tests.support.gate.builders import make_plan, make_removal, make_step
 from tests.support.tables import table
@@ -13,7 +13,7 @@ from tests.support.tables import table
 def make_masked_plan(digest: str) -> PlanContent:
     plan = make_plan(make_step("A"), make_removal("B"))
     for _, item in plan.list_items():
-        item.set_masked_digest(digest)
+        item.set_masked_hash(digest)
     return plan
 
 
@@ -35,7 +35,7 @@ def test_masked_values(
     kms.generate_data_key.return_value = {"Plaintext": b"plain", "CiphertextBlob": b"encrypted"}
     kms.decrypt.return_value = {"Plaintext": b"plain"}
 
-    stored = digest_masked_values(make_masked_plan(requested), clients, key_arn)
+    stored = hash_masked_values(make_masked_plan(requested), clients, key_arn)
     check = load_masked_value_check(stored, "plan", clients)
 
     plan = make_masked_plan(current)

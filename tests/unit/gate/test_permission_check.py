@@ -8,7 +8,7 @@ from typing import Any
 from unittest.mock import Mock, patch
 
 from driftwarden.gate.iam.pass_role import list_service_principals
-from driftwarden.gate.iam.permission_check import RevertGrants, check_access, digest_physical_id
+from driftwarden.gate.iam.permission_check import RevertGrants, check_access, hash_physical_id
 from driftwarden.remediation.permissions.required_access import Access
 from tests.support.scanners import make_record
 from tests.support.tables import table
@@ -94,7 +94,7 @@ def test_administrative_role(kind: str, passed: set[str], live: dict[str, Any], 
     },
 )
 def test_possible_denial_is_a_warning(known_ids: list[str], possible: Access, count: int) -> None:
-    grants = replace(GRANTS, resource_digests=tuple(map(digest_physical_id, known_ids)))
+    grants = replace(GRANTS, resource_digests=tuple(map(hash_physical_id, known_ids)))
     refusal, warnings = check(grants, FUNCTION, NO_ACCESS, possible)
     assert (refusal, len(warnings)) == ("", count)
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.gate.masked_values import MaskedValueDigests
+from driftwarden.gate.masked_values import MaskedValueHashes
 from driftwarden.gate.messages.review import build_review
 from tests.support.gate.builders import LINKS, make_document, make_step
 from tests.support.gate.plans import make_resource
@@ -25,12 +25,12 @@ FINDING = PLAN.plan.get_finding_id("Orders", "DelaySeconds")
     },
 )
 def test_editors(editors: Any, shown: dict[str, str] | None) -> None:
-    assert build_review(PLAN, LINKS, MaskedValueDigests(), editors).get("editedBy") == shown
+    assert build_review(PLAN, LINKS, MaskedValueHashes(), editors).get("editedBy") == shown
 
 
 @pytest.mark.parametrize("key", ["", "a2V5"])
 def test_hashes_of_masked_values_reach_the_executor(key: str) -> None:
-    assert ("maskedValues" in build_review(PLAN, LINKS, MaskedValueDigests(key=key), {})) is bool(key)
+    assert ("maskedValues" in build_review(PLAN, LINKS, MaskedValueHashes(key=key), {})) is bool(key)
 
 
 @table(
@@ -43,10 +43,10 @@ def test_hashes_of_masked_values_reach_the_executor(key: str) -> None:
 )
 def test_approver_is_told_what_is_missing(entry: dict[str, Any], advice: str) -> None:
     plan = make_document(*(entry | {"logicalId": f"Queue{number}"} for number in range(15)))
-    assert build_review(plan, LINKS, MaskedValueDigests(), {})["instructions"].endswith(advice)
+    assert build_review(plan, LINKS, MaskedValueHashes(), {})["instructions"].endswith(advice)
 
 
 def test_change_has_no_empty_fields() -> None:
-    (resource,) = build_review(PLAN, LINKS, MaskedValueDigests(), {})["resources"]
+    (resource,) = build_review(PLAN, LINKS, MaskedValueHashes(), {})["resources"]
     (change,) = resource["changes"]
     assert change.keys().isdisjoint({"editedBy", "details", "dependents"})

@@ -18,7 +18,7 @@ from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
     PlanDocument,
-    ResourceResult,
+    ResourceRevertResult,
     RunStatus,
     Verification,
     VerificationStatus,
@@ -201,7 +201,7 @@ class TestRunStatus:
     IN_SYNC = VerificationStatus.IN_SYNC
 
     def test_reverted_if_all_are_reverted_and_verified(
-        self, decision: Decision, result: Callable[..., ResourceResult], verification: Make
+        self, decision: Decision, result: Callable[..., ResourceRevertResult], verification: Make
     ) -> None:
         results = [result("Orders"), result("Returns")]
         proof = verification(Orders=self.IN_SYNC, Returns=self.IN_SYNC)
@@ -282,5 +282,5 @@ def test_stale_read_makes_a_revert_unconfirmed(status: str, stale_paths: list[st
         "applied with another result": (make_result("didNotConverge"), "partiallyReverted"),
     },
 )
-def test_run_fails_only_if_nothing_was_written(stored: ResourceResult, ending: str) -> None:
+def test_run_fails_only_if_nothing_was_written(stored: ResourceRevertResult, ending: str) -> None:
     assert determine_run_status(make_decision(), [stored], None) == ending

@@ -96,7 +96,7 @@ def test_arn_is_derived_from_state(resource: ResourceState, action: str, expecte
 
 def test_inline_policy_is_limited_to_recorded_and_live_principals() -> None:
     resource = make_resource(
-        "IAM::Policy", "rights", properties={"Roles": ["worker"]}, observed={"Roles": ["other"]}
+        "IAM::Policy", "rights", properties={"Roles": ["worker"]}, cdkd_capture={"Roles": ["other"]}
     )
     role = "arn:aws:iam::111122223333:role"
     assert get_granted_arns(resource, "iam:PutRolePolicy") == tuple(
@@ -196,7 +196,7 @@ ROLE = "arn:aws:iam::111122223333:role/worker"
     "resource, action, arns",
     {
         "live role": (
-            make_resource("Lambda::Function", "f", observed={"Role": ROLE}),
+            make_resource("Lambda::Function", "f", cdkd_capture={"Role": ROLE}),
             "iam:PassRole",
             (ROLE,),
         ),

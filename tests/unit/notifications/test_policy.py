@@ -23,7 +23,7 @@ from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.message_limits import record_messages
-from driftwarden.notifications.policy import Decision, decide
+from driftwarden.notifications.policy import DeliveryPlan, decide
 from driftwarden.notifications.recording import record_updates
 from driftwarden.notifications.situation import DAY, WEEK, Situation
 from driftwarden.notifications.updates import list_updates
@@ -260,7 +260,7 @@ def format_update(update: Update) -> str:
     return f"{update.stack.name if update.stack else 'fleet'} {update.change} {update.cause.level}"
 
 
-def format_decision(decision: Decision) -> Iterator[str]:
+def format_decision(decision: DeliveryPlan) -> Iterator[str]:
     """Yield a line for each message, and for each update that is in none."""
     for message in decision.messages:
         items = [format_update(update) for update in message.updates]
@@ -284,7 +284,7 @@ def build_report(name: str, step: Step, finished: datetime) -> ScanReport:
     return build_scan_report(make_report(result, ref=ref, origin=origin, **step.report), **options)
 
 
-def record_decision(record: R, stack: StackId | None, decision: Decision) -> R:
+def record_decision(record: R, stack: StackId | None, decision: DeliveryPlan) -> R:
     sent: list[tuple[Update, str]] = [
         (u, m.grouping) for m in decision.messages if m.route is not Route.CHAT for u in m.updates
     ]

@@ -86,7 +86,7 @@ def test_ending(
     expected: Any,
 ) -> None:
     monkeypatch.setattr(events, "RunOutcome", Mock)
-    monkeypatch.setattr(events, "compute_decision_digest", lambda _: "digest")
+    monkeypatch.setattr(events, "compute_decision_hash", lambda _: "digest")
     monkeypatch.setattr(events, "determine_run_status", lambda *_: "by results")
     decision = Mock() if has_decision else None
     store = Mock(get_decision=lambda *_: decision, get_verification=lambda *_: None, get_results=lambda _: {})

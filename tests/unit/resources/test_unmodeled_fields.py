@@ -70,7 +70,7 @@ def test_removed_field_is_not_unmodeled(spec: ResourceType, monkeypatch: pytest.
         resource_type=spec.name,
         physical_id=build_physical_id(spec),
         properties=build_properties(spec.name),
-        observed={},
+        cdkd_capture={},
     )
     access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
     context = ReadContext(spec, record, access, {})
@@ -81,7 +81,7 @@ def test_removed_field_is_not_unmodeled(spec: ResourceType, monkeypatch: pytest.
     }
     changes = [Difference(path=(name,), expected=value, live=ABSENT) for name, value in expected.items()]
 
-    context.record = replace(record, observed=expected)
+    context.record = replace(record, cdkd_capture=expected)
     hidden: set[Path] = set()
 
     for _ in remove_each_field([*context.responses.values()], set()):
@@ -91,7 +91,7 @@ def test_removed_field_is_not_unmodeled(spec: ResourceType, monkeypatch: pytest.
             continue  # AWS always returns this field.
         fill_unmodeled_fields(context, expected, live, changes)
         kept, gaps = drop_unread_fields(context, live)
-        hidden.update(gap.path for gap in gaps if kept.observed == live)
+        hidden.update(gap.path for gap in gaps if kept.cdkd_capture == live)
 
     assert not context.unmodeled_paths
     assert bool(hidden) == (spec.name in UNREALISTIC_REMOVALS), hidden

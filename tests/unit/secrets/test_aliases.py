@@ -203,7 +203,7 @@ def test_definition_without_secrets_stays_a_string(make_record: MakeRecord, reso
 
 @forms
 @pytest.mark.parametrize("substitution", [PW, "***"])
-def test_observed_plaintext_is_masked(
+def test_captured_plaintext_is_masked(
     make_record: MakeRecord, resolve_with: Resolve, dump_text: Any, form: Any, substitution: str
 ) -> None:
     more = MASKED if substitution == "***" else {}

@@ -121,7 +121,7 @@ def test_override_replaces_the_current_value() -> None:
     }
 
 
-def test_observed_plaintext_is_not_displayed() -> None:
+def test_captured_plaintext_is_not_displayed() -> None:
     assert resolve(build_record({"A": SECRET}, {"A": "old"})).display_values == {"A": "***"}
 
 

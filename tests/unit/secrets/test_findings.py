@@ -183,7 +183,7 @@ def test_no_echo_path_in_changed_list_is_masked(make_record: MakeRecord, mask_ch
     assert get_sides(change) == ([{"Pw": "***", "N": 1}], [{"Pw": "***", "N": 2}])
 
 
-def test_observed_plaintext_at_reference_path_is_masked(
+def test_captured_plaintext_at_reference_path_is_masked(
     make_record: MakeRecord, mask_change: MaskChange, dump_text: DumpText
 ) -> None:
     template = {"Pw": PW, "List": ["a", PW], "Env": [{"Name": "DB", "Value": PW}]}
@@ -199,7 +199,7 @@ def test_observed_plaintext_at_reference_path_is_masked(
         assert ROTATED not in text
 
 
-def test_plain_text_observed_beside_references_is_masked(
+def test_plain_text_captured_beside_references_is_masked(
     make_record: MakeRecord, mask_change: MaskChange, dump_text: DumpText
 ) -> None:
     record = make_record({"List": [PW, USER]}, {"List": [PW, CURRENT]})

@@ -151,7 +151,7 @@ def test_old_interpolated_secret_is_redacted_elsewhere(
     ],
 )
 @pytest.mark.parametrize("state_field", ["observed", "attributes"])
-def test_observed_value_at_reference_path_is_collected(
+def test_captured_value_at_reference_path_is_collected(
     make_record: MakeRecord, state_field: str, template: Any, captured: Any
 ) -> None:
     assert "kanari-captured-1" in collect_recorded_credentials(
@@ -159,7 +159,7 @@ def test_observed_value_at_reference_path_is_collected(
     )
 
 
-def test_observed_username_is_not_collected(make_record: MakeRecord) -> None:
+def test_captured_username_is_not_collected(make_record: MakeRecord) -> None:
     record = make_record({"MasterUsername": USER_REF}, observed={"MasterUsername": "svc-orders-reader-81"})
     assert collect_recorded_credentials(record) == []
 

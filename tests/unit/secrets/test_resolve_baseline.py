@@ -105,7 +105,7 @@ def test_no_echo_paths_become_unknown_and_are_listed(make_record: MakeRecord, re
     assert baseline.cause is None
 
 
-def test_unobserved_no_echo_path_is_listed(make_record: MakeRecord, resolve_with: Resolve) -> None:
+def test_uncaptured_no_echo_path_is_listed(make_record: MakeRecord, resolve_with: Resolve) -> None:
     record = make_record({"Pw": "***", "Size": 1}, {"Size": 1}, no_echo_leaves=(("Pw",),))
     baseline = resolve_with(record)
     assert baseline.values == {"Size": 1}
@@ -121,7 +121,7 @@ def test_plaintext_at_no_echo_path_becomes_unknown(make_record: MakeRecord, reso
 
 def test_baseline_without_secrets_is_not_copied(make_record: MakeRecord, resolve_with: Resolve) -> None:
     record = make_record({"A": 1}, {"A": 2, "B": [{"C": "**"}]})
-    assert resolve_with(record).values is record.observed
+    assert resolve_with(record).values is record.cdkd_capture
 
 
 def test_record_is_not_mutated(make_record: MakeRecord, resolve_with: Resolve) -> None:

@@ -42,7 +42,7 @@ def test_a_record_of_the_newest_version_is_read_field_by_field() -> None:
 
     assert (state.ref, state.version, state.origin) == (REF, 11, ORIGIN)
     assert (record.logical_id, record.resource_type, record.physical_id) == ("Queue", "AWS::SQS::Queue", "q")
-    assert (record.properties, record.observed) == ({"DelaySeconds": 1}, {"DelaySeconds": 2})
+    assert (record.properties, record.cdkd_capture) == ({"DelaySeconds": 1}, {"DelaySeconds": 2})
     assert (record.attributes, record.provisioned_by) == ({"Arn": "arn"}, "cc-api")
     assert record.baseline_refused
     assert record.no_echo_leaves == (("Tags", 0, "Value"), ("Name",))
@@ -58,7 +58,7 @@ def test_a_record_without_a_version_is_version_1_with_its_defaults() -> None:
     record = state.records["Q"]
 
     assert state.version == 1
-    assert (record.observed, record.provisioned_by, record.baseline_refused) == (None, "sdk", False)
+    assert (record.cdkd_capture, record.provisioned_by, record.baseline_refused) == (None, "sdk", False)
     assert record.baseline == {"DelaySeconds": 1}
 
 

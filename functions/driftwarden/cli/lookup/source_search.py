@@ -1,7 +1,6 @@
 """Runs a query in both sources of stacks, cdkd and CloudFormation, and in each selected region.
 
-cdkd deploys CDK apps without CloudFormation, and keeps the stacks of all regions in one S3 state bucket.
-CloudFormation needs a query in each region.
+cdkd keeps the stacks of all regions in one S3 state bucket. CloudFormation needs a query in each region.
 """
 
 from __future__ import annotations

@@ -26,7 +26,7 @@ _SEPARATOR: Final = "  "
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Entry:
+class ListingEntry:
     """One finding, event or stack.
 
     Attributes:
@@ -48,7 +48,7 @@ def describe_location(*, stack: str = "", account: str, region: str) -> list[str
     return [f"{name} {value}" for name, value in parts.items() if value]
 
 
-def format_entries(entries: Sequence[Entry], width: int) -> Iterator[StyledLine]:
+def format_entries(entries: Sequence[ListingEntry], width: int) -> Iterator[StyledLine]:
     """Yield a heading with what the entries share, then the entries, and then an empty line.
 
     Args:
@@ -69,7 +69,7 @@ def format_entries(entries: Sequence[Entry], width: int) -> Iterator[StyledLine]
     yield StyledLine("")
 
 
-def _find_shared_fields(entries: Sequence[Entry]) -> list[str]:
+def _find_shared_fields(entries: Sequence[ListingEntry]) -> list[str]:
     """An entry without a scope, such as an account that cannot be read, names its own subject."""
     scopes = [entry.scope for entry in entries if entry.scope]
     if not scopes:
@@ -77,7 +77,9 @@ def _find_shared_fields(entries: Sequence[Entry]) -> list[str]:
     return [field for field in scopes[0] if all(field in scope for scope in scopes)]
 
 
-def _format_entry(entry: Entry, shared: Sequence[str], margin: int, width: int) -> Iterator[StyledLine]:
+def _format_entry(
+    entry: ListingEntry, shared: Sequence[str], margin: int, width: int
+) -> Iterator[StyledLine]:
     texts: list[str] = []
     for fields in entry.lines:
         own_fields = [field for field in fields if field not in shared]

@@ -27,11 +27,11 @@ def find_captured_attachments(
     """Yield the path of each undeclared property that holds such attachments, and its value without them.
 
     Args:
-        record: The resource's state. The yielded values are parts of its observed properties, or ABSENT.
+        record: The resource's state. The yielded values are parts of its capture, or ABSENT.
         capture: Those properties with dynamic references resolved.
         context: The stack, whose other resources may declare an attachment.
     """
-    differ = ResourceDiffer.from_record(replace(record, observed=None), record.properties, context)
+    differ = ResourceDiffer.from_record(replace(record, cdkd_capture=None), record.properties, context)
     yield from _find_captured_elements(differ, record, capture)
     yield from _find_captured_policies(differ, capture)
 

@@ -24,7 +24,7 @@ _KINDS_WITH_GENERATED_IDS: Final = frozenset(
 def list_property_values(record: ResourceState, names: Sequence[str]) -> list[str]:
     """Return the recorded and live strings in the properties with these lower-case names."""
     values = []
-    for properties in (record.properties, record.observed or {}):
+    for properties in (record.properties, record.cdkd_capture or {}):
         for key, value in properties.items():
             if key.lower() not in names:
                 continue

@@ -32,7 +32,7 @@ class RevertGrants:
     Attributes:
         extra_actions: The configured `extra_write_actions`.
         resource_types: The types from `resource_types` or `state_file`.
-        resource_digests: `digest_physical_id` of each resource in `state_file`.
+        resource_digests: `hash_physical_id` of each resource in `state_file`.
         pass_roles: ARNs or names of the roles that may be passed.
         pass_roles_to: Service principals that roles may be passed to.
     """
@@ -59,8 +59,8 @@ class RevertGrants:
         return {action for action in actions if action.lower() not in self.actions}
 
 
-def digest_physical_id(physical_id: str) -> str:
-    """Return a short digest that identifies a resource within its stack."""
+def hash_physical_id(physical_id: str) -> str:
+    """Return a short hash that identifies a resource within its stack."""
     return hashlib.sha256(physical_id.encode()).hexdigest()[:8]
 
 
@@ -89,10 +89,7 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
             update.warnings.append(
                 f"{name}: the revert role may not be allowed to set it; if it is denied, {fix}"
             )
-    if (
-        grants.resource_digests
-        and digest_physical_id(update.record.physical_id) not in grants.resource_digests
-    ):
+    if grants.resource_digests and hash_physical_id(update.record.physical_id) not in grants.resource_digests:
         update.warnings.append(
             "the revert role may not be allowed to make this change, because the resource is newer than "
             "`state_file`: update that file and redeploy Driftwarden"

@@ -40,7 +40,7 @@ def build_session_policy(record: ResourceState, scope: ArnScope, extra_actions: 
     """Return the narrowest policy for updating one resource that fits the STS size limit, as JSON.
 
     Args:
-        record: The resource, with the values to write in `properties` and the live ones in `observed`.
+        record: The resource, with the values to write in `properties` and the live ones in `cdkd_capture`.
         scope: Location of the resource.
         extra_actions: The configured `extra_write_actions`.
 
@@ -95,7 +95,7 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
         # ECS task definition. They are unknown here, so any role is allowed.
         roles = set()
         if PASS_ROLE not in dependent:
-            roles = find_passed_roles([record.properties, record.observed or {}])
+            roles = find_passed_roles([record.properties, record.cdkd_capture or {}])
         grants[PASS_ROLE] = tuple(sorted(roles)) or (WILDCARD,)
     return {action: arns for action, arns in grants.items() if arns}
 

@@ -9,7 +9,7 @@ from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
-from driftwarden.gate.documents import SHORT_ID_LENGTH, ResourceResult
+from driftwarden.gate.documents import SHORT_ID_LENGTH, ResourceRevertResult
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.items import PlanItem, PlannedRemoval
 from driftwarden.remediation.model.plan import (
@@ -119,7 +119,7 @@ def _build_refused_entry(resource: RefusedResource, max_items: int) -> dict[str,
     }
 
 
-def build_result_entry(result: ResourceResult) -> dict[str, Any]:
+def build_result_entry(result: ResourceRevertResult) -> dict[str, Any]:
     """Build the entry for a resource's revert result."""
     return {
         **_build_id_fields(result),
@@ -159,7 +159,7 @@ def build_decision_inputs(plan_id: str) -> dict[str, Any]:
 
 
 def _build_id_fields(
-    resource: PlannedResource | RefusedResource | RemovableResource | ResourceResult,
+    resource: PlannedResource | RefusedResource | RemovableResource | ResourceRevertResult,
 ) -> dict[str, str]:
     return {
         "logicalId": shorten(resource.logical_id, MAX_NAME_LENGTH),

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.gate.documents import PlanDocument
-from driftwarden.gate.masked_values import MaskedValueDigests
+from driftwarden.gate.masked_values import MaskedValueHashes
 from driftwarden.gate.messages.console_links import build_state_machine_url
 from driftwarden.gate.messages.fields import (
     MAX_NAME_LENGTH,
@@ -25,14 +25,14 @@ _REMOVED_LABEL: Final = "(removed)"
 
 
 def build_review(
-    plan: PlanDocument, links: NotificationLinks, masked_values: MaskedValueDigests, editors: Any
+    plan: PlanDocument, links: NotificationLinks, masked_values: MaskedValueHashes, editors: Any
 ) -> dict[str, Any]:
     """Summarize a redacted plan within the Step Functions payload limit.
 
     Args:
         plan: The stored plan.
         links: Locations of the plan and the state machines.
-        masked_values: Digests of the plan's masked values.
+        masked_values: Hashes of the plan's masked values.
         editors: Who made each edit, by finding id. It can come from an unverified review, so only short
             texts about the plan's findings are kept.
 

@@ -1,8 +1,6 @@
 """Fills the lists of an alert with its findings, problems and notices.
 
 Terms:
-    Update: A finding, problem or notice, compared with its last alert.
-    Transient: A value that was gone before it was sent.
     Unverified: An open finding that the last scan could not check.
 """
 

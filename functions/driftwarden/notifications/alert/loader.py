@@ -1,7 +1,6 @@
 """Loads the findings and reports that the updates of a message are about.
 
-An update is a finding, problem or notice to send. A transient one is about a value that was gone before it
-was sent, and has that `ConfirmedValue` as its `item`.
+A transient update has a `ConfirmedValue` as its `item`.
 """
 
 from __future__ import annotations

@@ -1,10 +1,4 @@
-"""Orders the updates of an alert, which may have room for only the first few.
-
-Terms:
-    Update: A finding, problem or notice, compared with its last alert.
-    Cause: What the updates of several stacks can share, such as the same property of one resource type.
-    Variant: Identifies a live value, apart from the names of its stack and resource.
-"""
+"""Orders the updates of an alert, which may have room for only the first few."""
 
 from __future__ import annotations
 

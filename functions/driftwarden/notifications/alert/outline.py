@@ -1,9 +1,4 @@
-"""Chooses what an alert shows: its causes, its leading finding, and the scan of its stack.
-
-Terms:
-    Update: A finding, problem or notice, compared with its last alert.
-    Cause: What the updates of several stacks can share, such as the same property of one resource type.
-"""
+"""Chooses what an alert shows: its causes, its leading finding, and the scan of its stack."""
 
 from __future__ import annotations
 

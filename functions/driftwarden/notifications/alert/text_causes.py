@@ -1,8 +1,4 @@
-"""Lays out the entries of a grouped alert: a heading and a few examples for each cause.
-
-A cause is what the entries of several stacks share, such as `SQS::Queue Policy`. Entries with the same
-`variant` have the same value. A `transient` value was gone before it was sent.
-"""
+"""Lays out the entries of a grouped alert: a heading and a few examples for each cause."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ class LineKey(NamedTuple):
     level: SeverityLevel | None = None
 
 
-class Entry(NamedTuple):
+class DigestEntry(NamedTuple):
     """A change or an open finding. `at` is when a scan first saw it."""
 
     at: str
@@ -54,7 +54,7 @@ class Line:
     """The entries of one author and property."""
 
     key: LineKey
-    entries: list[Entry] = field(default_factory=list)
+    entries: list[DigestEntry] = field(default_factory=list)
 
     @property
     def is_open(self) -> bool:
@@ -62,7 +62,7 @@ class Line:
         return self.key.action == "open"
 
     @property
-    def leading_entry(self) -> Entry:
+    def leading_entry(self) -> DigestEntry:
         """The last of the most severe values, even if it is gone."""
         return max(self.entries, key=lambda entry: (-entry.severity.rank, entry.action == "set", entry.at))
 
@@ -90,7 +90,7 @@ class Digest:
     def has_open_findings(self) -> bool:
         return any(line.is_open for line in self.lines.values())
 
-    def add(self, key: LineKey, entry: Entry) -> None:
+    def add(self, key: LineKey, entry: DigestEntry) -> None:
         """Add an entry to its line."""
         if key not in self.lines:
             self.lines[key] = Line(key)
@@ -106,7 +106,7 @@ class Digest:
         return sorted(due, key=_rank_line)
 
 
-def describe_change(change: QueuedChange) -> tuple[LineKey, Entry]:
+def describe_change(change: QueuedChange) -> tuple[LineKey, DigestEntry]:
     """Return a queued change as an entry, with the key of its line."""
     key = LineKey(change.action, "", _get_line_type(change.resource_type, change.path), change.path)
     if change.action == "stackDeleted":
@@ -114,7 +114,7 @@ def describe_change(change: QueuedChange) -> tuple[LineKey, Entry]:
     elif change.action in ("set", "undone"):
         author = " or ".join(sorted(change.authors)) or UNKNOWN_AUTHOR
         key = key._replace(action="set", author=author)
-    entry = Entry(
+    entry = DigestEntry(
         at=change.seen_at,
         action=change.action,
         severity=change.severity,
@@ -126,7 +126,7 @@ def describe_change(change: QueuedChange) -> tuple[LineKey, Entry]:
     return key, entry
 
 
-def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[LineKey, Entry]:
+def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[LineKey, DigestEntry]:
     """Return an open finding as an entry, with the key of its line."""
     author = ""
     if finding.attribution.author:
@@ -134,7 +134,7 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
     summary = finding.description
     if finding.state is FindingState.UNKNOWN:
         summary += ", which the last scan could not check"
-    entry = Entry(
+    entry = DigestEntry(
         at=finding.timeline.first_seen,
         action="open",
         severity=finding.level,

@@ -3,7 +3,6 @@
 Terms:
     blocked: A removal is not sent, because restoring what it may replace (its put-back) has failed.
     withheld: A value is not sent, because a running deploy may declare it, or it has a mask or reference.
-    printed path: The redacted path by which findings and plans name a value.
 """
 
 from __future__ import annotations

@@ -82,17 +82,17 @@ class PlanItem(ExtensibleModel):
     follow_ups: tuple[str, ...] = ()
     from_: Redacted = Field(default=_NULL, alias="from")
     to: Redacted = _NULL
-    _masked_digest: str = PrivateAttr(default="")
+    _masked_hash: str = PrivateAttr(default="")
 
-    def set_masked_digest(self, digest: str) -> Self:
-        """Set `masked_digest` and return this item."""
-        self._masked_digest = digest
+    def set_masked_hash(self, value_hash: str) -> Self:
+        """Set `masked_hash` and return this item."""
+        self._masked_hash = value_hash
         return self
 
     @property
-    def masked_digest(self) -> str:
-        """Digest of the real values that the item overwrites, if it masks any. Unkeyed, so never store it."""
-        return self._masked_digest
+    def masked_hash(self) -> str:
+        """Hash of the real values that the item overwrites, if it masks any. Unkeyed, so never store it."""
+        return self._masked_hash
 
     @classmethod
     def from_finding(cls, finding: Finding, **fields: Any) -> Self:

@@ -17,7 +17,7 @@ from driftwarden.core.model import SeverityLevel, SourceKind, StateOrigin
 from driftwarden.core.redacted import PrintedPath
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel
-from driftwarden.remediation.model.digest import compute_digest
+from driftwarden.remediation.model.hashes import compute_hash
 from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedChange, PlannedRemoval
 from driftwarden.secrets.findings import strip_fingerprints
 
@@ -206,7 +206,7 @@ class PlanContent(ExtensibleModel, StackFieldsMixin):
     @property
     def id(self) -> str:
         """The hex SHA-256 of the serialized plan."""
-        return compute_digest(self.to_dict())
+        return compute_hash(self.to_dict())
 
 
 _Ranked = TypeVar("_Ranked", bound=PlanItem | _PlanEntry)

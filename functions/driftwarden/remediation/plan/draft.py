@@ -23,7 +23,7 @@ from driftwarden.secrets import ResolvedBaseline
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Draft:
+class UpdateDraft:
     """An update that is being planned. Contains secrets.
 
     Attributes:
@@ -36,7 +36,7 @@ class Draft:
     blockers: dict[str, Blocker]
     paths_without_baseline: Sequence[RedactedPath]
 
-    def exclude(self, blockers: dict[str, Blocker], live: Properties) -> Draft:
+    def exclude(self, blockers: dict[str, Blocker], live: Properties) -> UpdateDraft:
         """Return a draft in which these properties keep their live values too."""
         combined = self.blockers | blockers
         return replace(self, blockers=combined, desired=exclude_properties(self.desired, combined, live))
@@ -47,7 +47,7 @@ def build_draft(
     baseline: ResolvedBaseline,
     selected: Sequence[Difference],
     checks: ResourceChecks,
-) -> Draft:
+) -> UpdateDraft:
     """Draft the update that undoes the selected differences, or restores all of a deleted resource."""
     record = result.record
     live = result.live or {}
@@ -73,7 +73,7 @@ def build_draft(
         add_expected_values(desired, record, baseline, context, from_snapshot, ignored)
 
     blockers = {name: Blocker(RefusalKind.UNRESOLVABLE, reason) for name, reason in desired.refused.items()}
-    return Draft(desired=desired, blockers=blockers, paths_without_baseline=without_baseline)
+    return UpdateDraft(desired=desired, blockers=blockers, paths_without_baseline=without_baseline)
 
 
 def _list_suppressed_paths(result: ResourceScanResult, selected: Sequence[Difference]) -> frozenset[Path]:

@@ -25,7 +25,7 @@ class Consequence(NamedTuple):
     reason: str
 
 
-class Assessment(NamedTuple):
+class WriteRisks(NamedTuple):
     """The consequences of a write, and the safeguards that keep it out of a revert of a whole stack."""
 
     consequences: Sequence[Consequence]
@@ -34,7 +34,7 @@ class Assessment(NamedTuple):
 
 def assess_write(
     checks: ResourceChecks, difference: Difference, written: Any, dependents: Sequence[Dependent]
-) -> Assessment:
+) -> WriteRisks:
     """Rate the write that undoes a difference with the value `written`, and also changes `dependents`."""
     if difference.path:
         changes = [difference]
@@ -52,7 +52,7 @@ def assess_write(
     consequences += (Consequence(safeguard.level, safeguard.consequence) for safeguard in safeguards)
     if loses_masked_value(checks.result, difference, written):
         consequences.append(Consequence(SeverityLevel.MEDIUM, _LOST_VALUE))
-    return Assessment(consequences, [safeguard for safeguard in safeguards if not safeguard.only_warns])
+    return WriteRisks(consequences, [safeguard for safeguard in safeguards if not safeguard.only_warns])
 
 
 def rate_snapshot_value(

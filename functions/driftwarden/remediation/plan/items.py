@@ -15,7 +15,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json
 from driftwarden.core.model import ABSENT, UNKNOWN, SeverityLevel
 from driftwarden.core.redacted import NO_VALUE
-from driftwarden.remediation.model.digest import compute_values_digest
+from driftwarden.remediation.model.hashes import compute_values_hash
 from driftwarden.remediation.model.items import (
     DependentChange,
     PlanItem,
@@ -27,7 +27,7 @@ from driftwarden.remediation.model.plan import PlanRisk, sort_by_severity
 from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.plan.details import list_details
 from driftwarden.remediation.plan.follow_ups import list_follow_ups
-from driftwarden.remediation.plan.item_risks import Assessment, Consequence, assess_write, rate_snapshot_value
+from driftwarden.remediation.plan.item_risks import Consequence, WriteRisks, assess_write, rate_snapshot_value
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from driftwarden.remediation.safeguards.target_values import has_replacement
 from driftwarden.remediation.write.dependents import Dependent
@@ -68,7 +68,7 @@ class ItemBuilder:
             # Nothing else shows an approver to whom a restored policy grants what.
             fields["details"] = (f"writes {format_json(strip_fingerprints(finding.expected))}",)
 
-        change = self._digest_masked_values(
+        change = self._hash_masked_values(
             PlannedChange.from_finding(finding, **fields), difference, dependents
         )
         return change, self._build_risks(difference, consequences, removal=False)
@@ -95,7 +95,7 @@ class ItemBuilder:
         warnings = tuple(text for text in method.warnings if text not in shown_as_risks)
         removal = PlannedRemoval.from_finding(shown, how=method.how, cannot="", warnings=warnings, **fields)
         risks = self._build_risks(difference, consequences, removal=True)
-        return self._digest_masked_values(removal, difference, dependents), risks
+        return self._hash_masked_values(removal, difference, dependents), risks
 
     def _build_refused_removal(
         self, difference: Difference, method: RemovalMethod, dependents: Sequence[Dependent]
@@ -109,13 +109,13 @@ class ItemBuilder:
 
         fields = self._describe_drift(finding) | self._describe_dependents(dependents) | method._asdict()
         removal = PlannedRemoval.from_finding(replace(finding, expected=NO_VALUE), **fields)
-        return self._digest_masked_values(removal, difference, dependents), risks
+        return self._hash_masked_values(removal, difference, dependents), risks
 
     def _describe_write(
         self,
         finding: Finding,
         difference: Difference,
-        assessment: Assessment,
+        assessment: WriteRisks,
         dependents: Sequence[Dependent],
     ) -> tuple[dict[str, Any], list[Consequence]]:
         """Return the fields of an item that can be applied, and all consequences of applying it."""
@@ -156,14 +156,14 @@ class ItemBuilder:
             return {}
         return {"dependents": tuple(changes)}
 
-    def _digest_masked_values(
+    def _hash_masked_values(
         self, item: _Item, difference: Difference, dependents: Sequence[Dependent]
     ) -> _Item:
-        """Add a digest of the real values if the item shows a mask, so that a later edit is noticed."""
+        """Add a hash of the real values if the item shows a mask, so that a later edit is noticed."""
         if MASK not in str(item.model_dump(include={"path", "from_", "dependents"})):
             return item
         changes = [difference, *(dependent.to_difference() for dependent in dependents)]
-        return item.set_masked_digest(compute_values_digest(changes))
+        return item.set_masked_hash(compute_values_hash(changes))
 
     def _build_risks(
         self, difference: Difference, consequences: Iterable[Consequence], *, removal: bool

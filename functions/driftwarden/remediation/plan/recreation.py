@@ -18,7 +18,7 @@ from driftwarden.secrets import resolve_baseline
 def prepare_recreation(result: ResourceScanResult, scanner: ResourceScanner) -> ResourceScanResult:
     """Give a deleted attachment its declared values as baseline. Other results are unchanged.
 
-    What cdkd read after the deploy (`observed`) is not used, because it can contain a manual edit.
+    cdkd's capture is not used, because it can contain a manual edit.
     """
     record = result.record
     # A deleted resource has `live` only if it has already been prepared.
@@ -30,7 +30,7 @@ def prepare_recreation(result: ResourceScanResult, scanner: ResourceScanner) -> 
     if not find_recreation(record.resource_type):
         return result
 
-    record = replace(record, observed=None)
+    record = replace(record, cdkd_capture=None)
     baseline = resolve_baseline(record, scanner.state, scanner.resolver)
     return replace(
         result,

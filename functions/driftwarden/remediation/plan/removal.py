@@ -27,7 +27,7 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, Path, StackState
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
-from driftwarden.remediation.model.digest import compute_live_digest
+from driftwarden.remediation.model.hashes import compute_live_hash
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import PlannedResource, PlanRisk, RemovableResource, sort_by_severity
 from driftwarden.remediation.plan.checks import ResourceChecks
@@ -157,7 +157,7 @@ class _RemovalPlanner:
                 mask_physical_id(self.record, self.context.siblings)
             ),
             items=sort_by_severity(items),
-            live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
+            live_digest=compute_live_hash(self.record, self.baseline, self.live, self.context),
         )
         return ResolvedRemoval(removal=removal, edits=edits, risks=risks)
 

@@ -14,7 +14,7 @@ from driftwarden.core.findings import Kind, ResourceResult
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
-from driftwarden.remediation.model.digest import compute_live_digest
+from driftwarden.remediation.model.hashes import compute_live_hash
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.plan import (
     PlannedResource,
@@ -24,7 +24,7 @@ from driftwarden.remediation.model.plan import (
     sort_by_severity,
 )
 from driftwarden.remediation.plan.checks import ResourceChecks
-from driftwarden.remediation.plan.draft import Draft, build_draft
+from driftwarden.remediation.plan.draft import UpdateDraft, build_draft
 from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.safeguards import preconditions
 from driftwarden.remediation.safeguards.declared_warnings import list_warnings
@@ -86,7 +86,7 @@ class StepPlanner:
             return self._plan_recreation(draft, runner)
         return self._plan_update(draft, runner)
 
-    def _plan_update(self, draft: Draft, runner: DryRunner) -> ResourcePlan:
+    def _plan_update(self, draft: UpdateDraft, runner: DryRunner) -> ResourcePlan:
         """Leave out the properties that fail a precondition or the dry run, and write the others."""
         blockers = preconditions.find_blockers(self.record, draft.desired, self.live, self.context)
         allowed = draft.exclude(blockers, self.live)
@@ -98,7 +98,7 @@ class StepPlanner:
             return None, [self._refuse_resource(writable)]
         return self._build_step(writable, runner), list(self._iter_property_refusals(writable))
 
-    def _plan_recreation(self, draft: Draft, runner: DryRunner) -> ResourcePlan:
+    def _plan_recreation(self, draft: UpdateDraft, runner: DryRunner) -> ResourcePlan:
         """Put back a deleted attachment, such as a bucket policy, with all its properties or not at all."""
         if draft.blockers:
             return None, [self._refuse_lost_masks(draft) or self._refuse_resource(draft)]
@@ -109,7 +109,7 @@ class StepPlanner:
             return None, [self._refuse_resource(draft)]
         return self._build_step(draft, runner), []
 
-    def _refuse_lost_masks(self, draft: Draft) -> RefusedResource | None:
+    def _refuse_lost_masks(self, draft: UpdateDraft) -> RefusedResource | None:
         """Refuse the whole resource, as cdkd does, if a masked expected value has no live value to keep."""
         reason = _join_reasons(
             draft.blockers[str(path[0])]
@@ -120,7 +120,7 @@ class StepPlanner:
             return None
         return self._refuse(draft, RefusalKind.UNRESOLVABLE, reason, self.differences)
 
-    def _refuse_resource(self, draft: Draft) -> RefusedResource:
+    def _refuse_resource(self, draft: UpdateDraft) -> RefusedResource:
         """Build one refusal with all reasons why nothing is written."""
         if blockers := draft.blockers.values():
             kind = min((blocker.kind for blocker in blockers), key=_REFUSAL_PRIORITY.index)
@@ -128,7 +128,7 @@ class StepPlanner:
         reason = self._explain_empty_update(draft.desired)
         return self._refuse(draft, RefusalKind.LEFT_ALONE, reason, self.differences)
 
-    def _iter_property_refusals(self, draft: Draft) -> Iterator[RefusedResource]:
+    def _iter_property_refusals(self, draft: UpdateDraft) -> Iterator[RefusedResource]:
         for kind in _REFUSAL_PRIORITY:
             names = sorted(name for name, blocker in draft.blockers.items() if blocker.kind is kind)
             if names:
@@ -136,7 +136,7 @@ class StepPlanner:
                 refused = [item for item in self.differences if item.path[0] in names]
                 yield self._refuse(draft, kind, reason, refused)
 
-    def _build_step(self, draft: Draft, runner: DryRunner) -> ResolvedStep:
+    def _build_step(self, draft: UpdateDraft, runner: DryRunner) -> ResolvedStep:
         desired = draft.desired
         warnings = runner.run(desired).warnings
         written = list_written_paths(self.record, self.live, desired.values)
@@ -167,7 +167,7 @@ class StepPlanner:
             left_alone=self._redact_all(desired.possible_defaults),
             kept=self._redact_all(map(format_path, kept)),
             warnings=self._redact_all((*self._iter_warnings(reverted, desired, complete.desired), *warnings)),
-            live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
+            live_digest=compute_live_hash(self.record, self.baseline, self.live, self.context),
         )
         return ResolvedStep(step=step, desired=desired, risks=risks)
 
@@ -200,7 +200,7 @@ class StepPlanner:
         )
 
     def _refuse(
-        self, draft: Draft, kind: RefusalKind, reason: str, differences: Iterable[Difference]
+        self, draft: UpdateDraft, kind: RefusalKind, reason: str, differences: Iterable[Difference]
     ) -> RefusedResource:
         changes = self.builder.build_refused(differences)
         left_alone = self._redact_all(draft.desired.possible_defaults)

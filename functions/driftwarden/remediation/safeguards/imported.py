@@ -140,7 +140,7 @@ def _is_changed(
     if old == new or ABSENT in (old, new):
         return bool(old != new)
     name = str(path[0])
-    differ = ResourceDiffer.from_record(replace(record, observed=before), before, scanner.context)
+    differ = ResourceDiffer.from_record(replace(record, cdkd_capture=before), before, scanner.context)
     return bool(differ.diff_property(name, before[name], after[name]))
 
 

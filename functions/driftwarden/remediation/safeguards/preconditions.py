@@ -64,7 +64,7 @@ def _find_unreadable(
 ) -> dict[str, Blocker]:
     """Find the properties whose write would overwrite or remove a value that cannot be read yet."""
     blockers = {}
-    # A gap is a declared value that was not compared. Only those that the reader does not support matter.
+    # Only the gaps for values that the reader does not support matter.
     for gap in find_gaps(record, live):
         if gap.reason != UNSUPPORTED_REASON:
             continue

@@ -2,8 +2,8 @@
 
 For example, a role's policy `app` is deleted and `fix` is added. If `app` cannot be put back, `fix` stays.
 
-A put-back is a plan item that restores something missing. Here, every other item counts as a removal. A
-removal waits for a put-back if both have the same policy effect (`Allow` or `Deny`), and either:
+Here, every item that is not a put-back counts as a removal. A removal waits for a put-back if both have the
+same policy effect (`Allow` or `Deny`), and either:
 
 1. They change the same list, or lists that can replace each other, such as inline and managed policies.
 2. The value that the put-back overwrites still refers to the removed child.

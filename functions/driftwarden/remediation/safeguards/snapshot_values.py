@@ -116,6 +116,6 @@ def _resolve_template(
     """Return what the template declares or implies, with the stack tags at these paths."""
     # The scanned record adds what the template implies to the stored one.
     stored = scanner.state.records[scanned.logical_id]
-    declared = replace(scanned, properties={**scanned.properties, **stored.properties}, observed=None)
+    declared = replace(scanned, properties={**scanned.properties, **stored.properties}, cdkd_capture=None)
     tagged = replace(declared, properties=add_stack_tags(declared, stack_tags))
     return resolve_baseline(tagged, scanner.state, scanner.resolver).values

@@ -1,8 +1,7 @@
 """Compute a resource's properties after a revert by merging drifted baseline values into the live ones.
 
-The baseline has the expected values. For example, AWS has `{A: 9, B: 9}` and the baseline `{A: 1, B: 2}`. A
-revert of the path `A` gives `{A: 1, B: 9}`. Equivalent values keep their live representation. Nothing is read
-from AWS.
+For example, AWS has `{A: 9, B: 9}` and the baseline `{A: 1, B: 2}`. A revert of the path `A` gives
+`{A: 1, B: 9}`. Equivalent values keep their live representation. Nothing is read from AWS.
 """
 
 from __future__ import annotations
@@ -111,7 +110,7 @@ def add_expected_values(
     values = desired.values
     for item in differences:
         values = replace_element(record.resource_type, values, item.path, item.expected)
-    record = replace(record, observed=values)
+    record = replace(record, cdkd_capture=values)
     baseline = replace(baseline, values=values)
     added = build_desired(record, baseline, desired.values, context, [d.path for d in differences], ignored)
     desired.values = added.values

@@ -1,8 +1,4 @@
-"""Compute the reverted value of a top-level property.
-
-The baseline has the expected values. They come from a capture (`record.observed`, a read just after the
-deploy) if the resource has one, or else from the template.
-"""
+"""Compute the reverted value of a top-level property."""
 
 from __future__ import annotations
 
@@ -52,7 +48,7 @@ class BaselineMerger:
             differ=self.differ,
             notes=self.notes,
             ignored=self._ignored,
-            has_capture=self._record.observed is not None and is_described,
+            has_capture=self._record.cdkd_capture is not None and is_described,
             drop_extra_pairs=self._drop_extra_pairs,
         )
 

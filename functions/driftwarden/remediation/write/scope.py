@@ -37,12 +37,13 @@ def is_removal(difference: Difference, record: ResourceState) -> bool:
     """Return whether undoing a difference needs the separate approval for removals.
 
     That applies to undeclared values and added children. If the resource was not read after its deploy
-    (`record.observed`), it also applies to extra tags and attributes, because they may predate that deploy.
+    (`record.cdkd_capture`), it also applies to extra tags and attributes, because they may predate that
+    deploy.
     """
     if difference.kind in (Kind.UNDECLARED, Kind.ADDITION):
         return difference.live is not ABSENT
     return (
-        record.observed is None
+        record.cdkd_capture is None
         and difference.expected is ABSENT
         and has_pairs(get_property(record.resource_type, difference.path[:-1]))
     )
@@ -148,7 +149,7 @@ def find_side_effects(
         # AWS can return a written property under its alternate name.
         expected.append((alternates.get(str(name), name), *rest))
 
-    differ = ResourceDiffer.from_record(replace(record, observed=before), before, context)
+    differ = ResourceDiffer.from_record(replace(record, cdkd_capture=before), before, context)
     changes: list[Difference] = []
     for key in {**before, **after}:
         changes += differ.diff_property(key, before.get(key, ABSENT), after.get(key, ABSENT))

@@ -3,9 +3,8 @@
 For example, the baseline has the tag `team=a`. AWS has `team=b` and a tag that an AWS service wrote. The
 result has `team=a` and the service's tag. Where the baseline has only a mask, the live value stays.
 
-The baseline is the source of the expected values: a capture if the resource has one, or else the template.
-A capture lists all that AWS returned after the deploy, so an extra live key is drift and
-is removed. A template omits the defaults, so against a template an extra key is usually left alone.
+A capture lists all that AWS returned after the deploy, so an extra live key is drift and is removed. A
+template omits the defaults, so against a template an extra key is usually left alone.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The output of `drift --json`. It has the shape of `cdkd drift --json`, in which a list is one value.
 
-cdkd is a tool that deploys CDK apps, and scripts that read its output must keep working. A stack's object has
-groups, such as `drifted` and `clean`, which are lists of entries. One resource can be in several groups.
+Scripts that read cdkd's output must keep working. A stack's object has groups, such as `drifted` and `clean`,
+which are lists of entries. One resource can be in several groups.
 
 Driftwarden has a finding for each element, such as `Tags.team`. Here, those are joined into one for `Tags`.
 """

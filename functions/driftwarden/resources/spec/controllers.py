@@ -2,9 +2,6 @@
 
 Such a change is not drift. For example, RDS upgrades `EngineVersion` from 16.3 to 16.4 while
 `AutoMinorVersionUpgrade` is on. The property's `controlled_by` rule then returns 16.4 as the expected value.
-
-The capture (`record.observed`) holds the properties that cdkd read from AWS after a deploy. The baseline is
-the capture if there is one, and otherwise the template.
 """
 
 from __future__ import annotations
@@ -91,7 +88,7 @@ def accept_new_options(key: str) -> Controller:
     """
 
     def resolve(value: ControlledValue) -> Any:
-        is_captured = value.record.observed is not None and value.expected is not value.declared
+        is_captured = value.record.cdkd_capture is not None and value.expected is not value.declared
         if not is_captured or not list_or_empty(value.expected):
             return value.expected
 

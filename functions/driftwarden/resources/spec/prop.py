@@ -1,8 +1,5 @@
 """Declare how one property is read, compared and written. `types.py` describes the syntax of paths.
 
-The capture is what cdkd read from AWS after a deploy. The baseline holds the expected values: the capture, or
-else the template. A gap is a value that a scan reports as not compared.
-
 Five fields describe a property that nobody has set. This imaginary queue shows how to choose among them:
 
     ResourceType(

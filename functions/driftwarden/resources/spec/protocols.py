@@ -160,7 +160,7 @@ class ExpectedProperties:
     names: tuple[str, ...]
 
     def __call__(self, context: ResourceRead) -> bool:
-        captured = context.record.observed or {}
+        captured = context.record.cdkd_capture or {}
         return any(context.get(f"props.{name}") is not ABSENT or captured.get(name) for name in self.names)
 
 

@@ -14,9 +14,6 @@ call, unless the first segment is one of:
 
 In `params`, a path in braces is a placeholder: `"{id}"`. A string that is exactly one placeholder keeps the
 value's type; otherwise the value is interpolated. Writes can refer to the responses of the preceding read.
-
-The capture is what cdkd read from AWS after a deploy. The baseline holds the expected values: the capture, or
-else the template. A gap is a value that a scan reports as not compared.
 """
 
 from __future__ import annotations
@@ -80,7 +77,7 @@ class ResourceType:
         creation_marker: For a type that can be recreated under its id, the response path of an id or a time
             that is new then. It is added to `non_schema_fields`.
         read_formats: Format numbers by property, or `*` for all. Raise one when the reader's output changes
-            for the same responses, so that snapshots capture that property again. The default is 0.
+            for the same responses, so that snapshots store that property again. The default is 0.
 
     Comparing:
         deploy_inputs: Dotted paths that only control a deployment or deletion, or address the resource. AWS

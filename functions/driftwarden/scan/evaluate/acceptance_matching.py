@@ -1,8 +1,7 @@
 """Match findings against acceptances.
 
-An acceptance is a person's decision to suppress the finding at one path while it has one value. It stores
-that value as reports print it, so a secret is only a mask (`***`). It can also store a keyed hash of the real
-value, which tells one masked value from another.
+An acceptance stores its value as reports print it, so a secret is only a mask (`***`). It can also store a
+keyed hash of the real value, which tells one masked value from another.
 
 An addition is a child that no stack declares, such as a subscription of a topic.
 """
@@ -173,7 +172,7 @@ class AcceptanceMatcher:
     @cached_property
     def _differ(self) -> ResourceDiffer:
         """A differ that takes the accepted value as complete, so that an added field is a difference."""
-        record = replace(self._result.record, observed={}, template_paths=())
+        record = replace(self._result.record, cdkd_capture={}, template_paths=())
         return ResourceDiffer.from_record(record, {}, self._context)
 
 

@@ -2,8 +2,8 @@
 
 This runs after all resources are read, because one resource can contain another's secret.
 
-A difference has the real values, and its finding is the redacted form. A gap is a value that was not
-compared. It is fixable if the user can do something about it, such as granting a permission.
+A difference has the real values, and its finding is the redacted form. A gap is fixable if the user can do
+something about it, such as granting a permission.
 """
 
 from __future__ import annotations

@@ -35,7 +35,7 @@ from driftwarden.secrets.findings import strip_fingerprints
 
 
 @dataclass(frozen=True)
-class Candidate:
+class SuppressionCandidate:
     """A difference that rules and acceptances are matched against."""
 
     result: ResourceScanResult
@@ -103,7 +103,7 @@ class IgnoreMatcher:
         self._log = log
 
     def match(
-        self, candidate: Candidate, level: SeverityLevel, rules: Sequence[IgnoreRule]
+        self, candidate: SuppressionCandidate, level: SeverityLevel, rules: Sequence[IgnoreRule]
     ) -> Suppression | None:
         """Return a suppression if one rule covers the finding, or the rules cover all its changed parts."""
         allowed = [rule for rule in rules if rule.max_severity.is_at_least(level)]
@@ -158,7 +158,7 @@ class IgnoreMatcher:
                 f"{rule} does not apply to a {level} finding: its max_severity is {rule.max_severity}"
             )
 
-    def _warn_if_overruled(self, candidate: Candidate, covering: Sequence[IgnoreRule]) -> None:
+    def _warn_if_overruled(self, candidate: SuppressionCandidate, covering: Sequence[IgnoreRule]) -> None:
         """Warn if a rule without limits hides what a rule for the same or a nested path would report."""
         for broad in (rule for rule in covering if not rule.is_limited):
             for rule in self._all_rules:

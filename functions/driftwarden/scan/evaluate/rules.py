@@ -37,7 +37,7 @@ from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, RuleUsage, SeverityRule
 from driftwarden.findings.edits import Author
 from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher, may_have_lost_attachment
-from driftwarden.scan.evaluate.ignore_matching import Candidate, IgnoreMatcher
+from driftwarden.scan.evaluate.ignore_matching import IgnoreMatcher, SuppressionCandidate
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem
 from driftwarden.scan.evaluate.rule_log import RuleLog
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -99,7 +99,7 @@ class RuleMatcher:
         An override can raise the severity of a suppressed difference. It cannot lower it, because that would
         conceal what is hidden.
         """
-        candidate = Candidate(result, difference)
+        candidate = SuppressionCandidate(result, difference)
         severity = self._override(candidate, built_in)
         level = severity.highest_level
         # Ignore rules are matched even if another suppression wins, so that they are not reported as unused.
@@ -131,7 +131,7 @@ class RuleMatcher:
     def acknowledge_gaps(self, record: ResourceState, resource: RedactedResource) -> ResourceResult:
         """Mark the fixable gaps at which a rule ignores every value.
 
-        A gap is a part of a resource that was not compared. The path `*` also covers a failed read.
+        The path `*` also covers a failed read.
         """
         gaps = [self._acknowledge(record, gap) for gap in resource.gaps]
         if resource.cause in _READ_CAUSES and not any(gap.fixable for gap in gaps):
@@ -155,7 +155,9 @@ class RuleMatcher:
                 return replace(gap, acknowledged_by=rule.suppression.by)
         return gap
 
-    def _match_ignore_rules(self, candidate: Candidate, level: SeverityLevel) -> Suppression | None:
+    def _match_ignore_rules(
+        self, candidate: SuppressionCandidate, level: SeverityLevel
+    ) -> Suppression | None:
         """Return the suppression by the ignore rules without `by`, if any."""
         suppression = self._ignore_matcher.match(candidate, level, self._ignore)
         if suppression and suppression.pins_value and may_have_lost_attachment(candidate.finding):
@@ -165,7 +167,7 @@ class RuleMatcher:
             return replace(suppression, pins_value=False)
         return suppression
 
-    def _find_routine(self, candidate: Candidate, level: SeverityLevel) -> Suppression | None:
+    def _find_routine(self, candidate: SuppressionCandidate, level: SeverityLevel) -> Suppression | None:
         """Return a suppression if the tool that manages the stack is known to make this change.
 
         Anyone can give a stack a tool's name, so a critical change is never routine.
@@ -180,7 +182,7 @@ class RuleMatcher:
             return None
         return Suppression(kind=SuppressionKind.RULE, reason=reason, managed_by=tool.name)
 
-    def _list_rule_roles(self, candidate: Candidate) -> tuple[str, ...]:
+    def _list_rule_roles(self, candidate: SuppressionCandidate) -> tuple[str, ...]:
         """Return the roles of the rules with `by` whose paths cover the finding, or lead into its value."""
         roles = [
             shorten_role(rule.by, self._account)
@@ -189,7 +191,9 @@ class RuleMatcher:
         ]
         return tuple(dict.fromkeys(roles))
 
-    def _match_author_rules(self, candidate: Candidate, level: SeverityLevel) -> dict[str, Suppression]:
+    def _match_author_rules(
+        self, candidate: SuppressionCandidate, level: SeverityLevel
+    ) -> dict[str, Suppression]:
         """Return each role whose rules would hide the finding if it were the confirmed author."""
         trusted = {}
         by_role = group_by(self._author_rules, lambda rule: shorten_role(rule.by, self._account))
@@ -200,7 +204,7 @@ class RuleMatcher:
         return trusted
 
     def _suppress_by_author(
-        self, candidate: Candidate, trusted: dict[str, Suppression]
+        self, candidate: SuppressionCandidate, trusted: dict[str, Suppression]
     ) -> Suppression | None:
         if not trusted or self._find_author is None:
             return None
@@ -214,7 +218,7 @@ class RuleMatcher:
             )
         return trusted.get(author.confirmed_role)
 
-    def _override(self, candidate: Candidate, built_in: Severity) -> Severity:
+    def _override(self, candidate: SuppressionCandidate, built_in: Severity) -> Severity:
         """Apply the last matching severity rule that has not expired."""
         # An override can be restricted to the findings of one built-in severity rule.
         applicable = [item for item in self._overrides if item.rule in (_ANY_BUILT_IN_RULE, built_in.rule)]
@@ -229,7 +233,9 @@ class RuleMatcher:
         return replace(built_in, level=override.level, built_in_level=built_in.level, reason=reason)
 
 
-def _match_acceptances(candidate: Candidate, acceptances: AcceptanceMatcher | None) -> Suppression | None:
+def _match_acceptances(
+    candidate: SuppressionCandidate, acceptances: AcceptanceMatcher | None
+) -> Suppression | None:
     if not acceptances:
         return None
     return acceptances.suppress(candidate.difference, candidate.finding)

@@ -187,7 +187,7 @@ def read_back(
         resource_type=resource_type,
         physical_id=physical_id,
         properties=properties,
-        observed={},
+        cdkd_capture={},
     )
     sibling_records = {name: _parse_sibling(name, row) for name, row in siblings.items()}
     result = read_resource(record, _get_default_access(region), sibling_records)

@@ -30,7 +30,7 @@ def read_attribute(access: ReadAccess, record: ResourceState, name: str) -> Any:
         ValueUnavailable: The read failed, or the response lacks the attribute.
     """
     reader, path = _select_attribute_reader(record, name)
-    result = run_read(ReadContext(reader, replace(record, observed={}), access, siblings={}))
+    result = run_read(ReadContext(reader, replace(record, cdkd_capture={}), access, siblings={}))
     if isinstance(result, DeletedResource):
         raise ResourceMissing(f"{record.logical_id} was deleted")
     if not isinstance(result, LiveResource):

@@ -38,7 +38,7 @@ _HELPER_FILE: Final = re.compile(r"(?:node_modules/)?cfn-?response\b.*|package\.
 class AssetHash(NamedTuple):
     """The hash of an S3 object in the format of `CodeSha256`, and when it was written and requested."""
 
-    digest: str
+    sha256: str
     written_at: datetime
     requested_at: datetime
 
@@ -75,13 +75,13 @@ class AssetHashes:
 def _hash_asset(access: ReadAccess, request: Mapping[str, Any]) -> AssetHash:
     requested_at = datetime.now(UTC)
     response = access.request("s3", "GetObject", request, access.region)
-    digest = hashlib.sha256()
+    sha256 = hashlib.sha256()
     with closing(response["Body"]) as body:
         if response["ContentLength"] > MAX_ASSET_BYTES:
             raise ValueUnavailable("the asset is larger than a Lambda package can be")
         for chunk in body.iter_chunks(_CHUNK_BYTES):
-            digest.update(chunk)
-    return AssetHash(b64encode(digest.digest()).decode(), response["LastModified"], requested_at)
+            sha256.update(chunk)
+    return AssetHash(b64encode(sha256.digest()).decode(), response["LastModified"], requested_at)
 
 
 def download_package(access: ReadAccess, url: str, code_hash: str) -> bytes:
@@ -111,7 +111,7 @@ class InlineMatch(NamedTuple):
     """A package whose only source file is the template's inline code.
 
     Attributes:
-        files_digest: A digest of all files in the package.
+        files_digest: A hash of all files in the package.
         skipped_files: The names of the helper files, which were not compared.
     """
 

@@ -158,7 +158,7 @@ def _convert_field(name: str, prop: Prop, context: ReadContext) -> Any:
     raw_value = context.get(context.spec.get_response_path(name))
     if raw_value is ABSENT:
         return ABSENT
-    if context.record.observed is None and prop.convert_uncaptured:
+    if context.record.cdkd_capture is None and prop.convert_uncaptured:
         return prop.convert_uncaptured(raw_value)
     return prop.convert(raw_value)
 

@@ -1,8 +1,8 @@
 """Keeps a field that cdkd reads and we do not from being reported as removed.
 
-cdkd's capture (`record.observed`) has the live values after the last deploy. If our read lacks one of its
-fields, either someone removed it, or our reader does not return it, as when cdkd is newer than we are. In the
-second case the field is dropped from the capture and reported as a gap: a value that was not compared.
+If our read lacks a field of cdkd's capture, either someone removed it, or our reader does not return it, as
+when cdkd is newer than we are. In the second case the field is dropped from the capture and reported as a
+gap.
 
 `unread.json` lists the fields of the bundled schemas that our readers lack. Any other field is tested by
 converting the stored responses again. No request is sent.
@@ -29,14 +29,14 @@ def drop_unread_fields(context: ReadContext, live: Properties) -> tuple[Resource
     """Return the record without the captured fields that the read cannot return, and a gap for each."""
     record = context.record
     # Cloud Control returns to us whatever it returned to cdkd.
-    if record.observed is None or record.provisioned_by == "cc-api":
+    if record.cdkd_capture is None or record.provisioned_by == "cc-api":
         return record, []
 
     pruner = _CapturePruner(context, live)
-    observed = pruner.prune(get_record_context(record), record.observed, ())
+    capture = pruner.prune(get_record_context(record), record.cdkd_capture, ())
     if not pruner.gaps:
         return record, []
-    return replace(record, observed=observed), pruner.gaps
+    return replace(record, cdkd_capture=capture), pruner.gaps
 
 
 class _CapturePruner:
@@ -113,7 +113,7 @@ def _is_still_in_responses(context: ReadContext, path: Path, value: Any) -> bool
     if name not in spec.readable_properties or is_deeply_empty(value):
         return False
 
-    uncaptured = replace(context.record, observed=None)
+    uncaptured = replace(context.record, cdkd_capture=None)
     offline = OfflineContext(spec, uncaptured, context.access, context.siblings, context.record.baseline)
     offline.responses.update(context.responses)
     try:

@@ -18,7 +18,7 @@ from typing import Any, Final
 from botocore.exceptions import BotoCoreError, ClientError
 from urllib3.exceptions import HTTPError
 
-from driftwarden.compare.explain import Decision, Verdict
+from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
@@ -31,7 +31,7 @@ from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, match
 from driftwarden.scan.resource.code_gaps import CODE_PATH, build_gap, replace_gaps
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner, get_deploy_time
-from driftwarden.secrets.digests import digest_declaration
+from driftwarden.secrets.declaration_hashes import hash_declaration
 
 CODE_HASH: Final = "CodeSha256"
 _SKIPPED_REASON: Final = (
@@ -65,7 +65,7 @@ def verify_code(
 
     def verify(result: ResourceScanResult) -> ResourceScanResult:
         record = result.record
-        check = CodeCheck(declaration=digest_declaration(record, CODE_PATH))
+        check = CodeCheck(declaration=hash_declaration(record, CODE_PATH))
         stored = earlier.get(record.logical_id)
         if stored and stored.declaration == check.declaration:
             check = stored
@@ -129,13 +129,13 @@ def _update_check(
 
     started_at = datetime.now(UTC)
     asset = scanner.asset_hashes.load(access, code)
-    if asset.digest != live:
+    if asset.sha256 != live:
         updated_at = datetime.fromisoformat(get_function()["Configuration"]["LastModified"])
         # A deploy during the scan may have replaced the asset after it was hashed for another function.
         asset = scanner.asset_hashes.load(access, code, since=min(updated_at, started_at))
-        if asset.digest != live and asset.written_at > updated_at:
+        if asset.sha256 != live and asset.written_at > updated_at:
             raise ValueUnavailable("the asset was overwritten after the function was last updated")
-    return check.model_copy(update={"live_hash": live, "expected_hash": asset.digest})
+    return check.model_copy(update={"live_hash": live, "expected_hash": asset.sha256})
 
 
 def _check_inline(access: ReadAccess, check: CodeCheck, text: str, function: Mapping[str, Any]) -> CodeCheck:
@@ -173,5 +173,5 @@ def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceSca
     result = replace(replace_gaps(result, skipped), differences=tuple(differences), code_check=check)
 
     others = (item for item in result.decisions if not overlaps(item.path, (CODE_PATH, path)))
-    checked = (Decision(item, Verdict.EXPLAINED, _RULE) for item in (CODE_PATH, path))
+    checked = (PathDecision(item, Verdict.EXPLAINED, _RULE) for item in (CODE_PATH, path))
     return replace(result, decisions=(*others, *checked))

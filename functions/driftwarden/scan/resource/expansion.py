@@ -7,7 +7,6 @@ Terms:
     inputs: The properties that are replaced: the `source` that holds or locates the definition, and options.
     targets: The properties that the definition can set.
     children: The other things that it creates, such as the routes of an API.
-    gap: A value that cannot be compared, with the reason.
 """
 
 from __future__ import annotations
@@ -139,14 +138,14 @@ class _Expander:
 
     def _replace_captured_children(self, record: ResourceState, values: Properties) -> ResourceState:
         """Put the defined children in cdkd's capture, which has no children or may contain an edit."""
-        if record.observed is None:
+        if record.cdkd_capture is None:
             return record
         names = self._expansion.children
         children = {name: values[name] for name in names if name in values}
-        captured = {name: value for name, value in record.observed.items() if name not in names}
+        captured = {name: value for name, value in record.cdkd_capture.items() if name not in names}
         child_paths = [(name,) for name in children]
         return replace(
-            record, observed=captured | children, template_paths=(*record.template_paths, *child_paths)
+            record, cdkd_capture=captured | children, template_paths=(*record.template_paths, *child_paths)
         )
 
     def _expand(self) -> Properties:

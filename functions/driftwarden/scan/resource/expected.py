@@ -1,11 +1,11 @@
 """Decide which values a resource should have, from its template and cdkd's capture.
 
-The result is a state record whose observed properties are the expected values. Reports, plans and reverts all
+The result is a state record whose `cdkd_capture` has the expected values. Reports, plans and reverts all
 compare against that record, so they cannot disagree.
 
-The capture (`record.observed`) has the live values after cdkd's last deploy. It is expected, except where it
-contradicts the template. For example, the template says 30, but an edit to 60 was live during the deploy and
-was captured. Then 30 is expected. A live 60 is a "template mismatch", and a live 90 is an ordinary edit.
+cdkd's capture is expected, except where it contradicts the template. For example, the template says 30, but
+an edit to 60 was live during the deploy and was captured. Then 30 is expected. A live 60 is a "template
+mismatch", and a live 90 is an ordinary edit.
 
 A CloudFormation resource has no capture, so its template is expected. `record.baseline` is the capture if
 there is one, and otherwise the template.
@@ -21,7 +21,7 @@ from driftwarden.compare.elements import (
     get_property,
     index_elements,
 )
-from driftwarden.compare.explain import Decision, Verdict
+from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.compare.lossy_text import restore_text
 from driftwarden.compare.siblings.attachments import find_captured_attachments
 from driftwarden.compare.split import find_differences
@@ -43,7 +43,7 @@ class ExpectedState:
     """The expected values of one resource. Contains secrets.
 
     Attributes:
-        record: The resource's state with the expected values as its observed properties.
+        record: The resource's state with the expected values in `cdkd_capture`.
         baseline: The same values with references resolved.
         unchanged: The kinds of the differences whose live value cdkd captured, by path.
     """
@@ -53,13 +53,15 @@ class ExpectedState:
     unchanged: Mapping[Path, Kind] = field(default_factory=dict, repr=False)
 
     def compare(
-        self, live: Properties, context: ComparisonContext, decisions: list[Decision] | None = None
+        self, live: Properties, context: ComparisonContext, decisions: list[PathDecision] | None = None
     ) -> list[Difference]:
         """Return the differences from the live properties, and replace the content of `decisions`."""
         if decisions is not None:
             rule = "The live value equals the template; only the value that cdkd captured differs."
             paths = self.record.template_paths
-            decisions[:] = (Decision(path, Verdict.EXPLAINED, rule, covers_nested=False) for path in paths)
+            decisions[:] = (
+                PathDecision(path, Verdict.EXPLAINED, rule, covers_nested=False) for path in paths
+            )
         values = self.baseline.values
         found = find_differences(self.record, values, live, context, decisions, include_foreign=True)
         return [
@@ -72,7 +74,7 @@ class ExpectedState:
         path = difference.path
         if self.unchanged.get(path, difference.kind) is Kind.UNDECLARED and difference.expected is ABSENT:
             return Source.NONE
-        is_captured = path[0] in (record.observed or ()) and not is_within(path, record.template_paths)
+        is_captured = path[0] in (record.cdkd_capture or ()) and not is_within(path, record.template_paths)
         if is_captured:
             return Source.CAPTURE
         return Source.TEMPLATE
@@ -96,11 +98,11 @@ class ExpectedStateBuilder:
             baseline: `record.baseline` with dynamic references resolved.
         """
         captured = ExpectedState(record=record, baseline=baseline)
-        if record.observed is None:
+        if record.cdkd_capture is None:
             return self._complete_template(captured)
 
         # 1. Find where the capture contradicts the template, or contains attachments that nothing declares.
-        declared = self.resolve(replace(record, observed=None)).values
+        declared = self.resolve(replace(record, cdkd_capture=None)).values
         template = align_template(record, declared, baseline.values)
         comparable = drop_uncaptured_fields(record, template, baseline.values, self.live)
         contradicted = find_contradictions(record, comparable, baseline.values, self.context)
@@ -118,7 +120,7 @@ class ExpectedStateBuilder:
 
         # 3. Correct the capture at those paths.
         for path, value in attachments.items():
-            record = replace(record, observed=replace_value(record.baseline, path, value))
+            record = replace(record, cdkd_capture=replace_value(record.baseline, path, value))
         expected = self._expect(_substitute(record, paths))
         unchanged = dict(self._find_unchanged(expected, drift, list(attachments)))
         return replace(expected, unchanged=unchanged)
@@ -164,8 +166,8 @@ class ExpectedStateBuilder:
 
 def _substitute(record: ResourceState, paths: list[Path]) -> ResourceState:
     """Return the record with the template's values in place of the captured ones."""
-    observed = record.baseline
-    template = align_template(record, record.properties, observed)
+    capture = record.baseline
+    template = align_template(record, record.properties, capture)
     for path in paths:
         prop = get_property(record.resource_type, path)
         value = get_value(template, path)
@@ -173,7 +175,7 @@ def _substitute(record: ResourceState, paths: list[Path]) -> ResourceState:
             declared = index_elements(prop, value)
             if declared:
                 # Only the capture has the attributes that the template omits.
-                captured = index_elements(prop, get_value(observed, path)) or {}
+                captured = index_elements(prop, get_value(capture, path)) or {}
                 value = list((captured | declared).values())
-        observed = replace_value(observed, path, value)
-    return replace(record, observed=observed, template_paths=(*record.template_paths, *paths))
+        capture = replace_value(capture, path, value)
+    return replace(record, cdkd_capture=capture, template_paths=(*record.template_paths, *paths))

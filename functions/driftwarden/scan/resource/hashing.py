@@ -22,7 +22,7 @@ from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.secrets import ResolvedBaseline, mask_value
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 from driftwarden.secrets.findings import mask_path, strip_fingerprints
 from driftwarden.secrets.references import MASK
 
@@ -88,12 +88,12 @@ class ValueEncoder:
             return value
         return stored
 
-    def digest(self, path: Path, value: Any) -> str:
-        """Return a digest of a value without its secrets."""
+    def hash_without_secrets(self, path: Path, value: Any) -> str:
+        """Return a hash of a value without its secrets."""
         if value is ABSENT:
             value = None
         masked = to_json_value(mask_value(path, value, self.baseline, self.record))
-        return digest_value(strip_fingerprints(json.dumps(masked, sort_keys=True)))
+        return hash_value(strip_fingerprints(json.dumps(masked, sort_keys=True)))
 
     def is_secret(self, path: Path, value: Any) -> bool:
         """Return whether a report would mask any part of a live value."""

@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.explain import Decision, Verdict
+from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.core.model import Properties
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.scan.resource.expected import ExpectedState
@@ -51,7 +51,7 @@ def exclude_pending(
 
     remaining = [item.path for item in expected.compare({**(result.live or {}), **changed}, context)]
     pending = tuple(item for item in candidates if not overlaps(item.path, remaining))
-    decisions = [Decision(item.path, Verdict.EXPLAINED, _RULE) for item in pending]
+    decisions = [PathDecision(item.path, Verdict.EXPLAINED, _RULE) for item in pending]
     return replace(
         result,
         differences=tuple(item for item in result.differences if item not in pending),

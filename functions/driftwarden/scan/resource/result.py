@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 from driftwarden.compare.coverage import NOT_RETURNED_REASON
 from driftwarden.compare.elements import get_property
-from driftwarden.compare.explain import Decision
+from driftwarden.compare.explain import PathDecision
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
@@ -51,7 +51,7 @@ class ResourceScanResult:
         removal_blocker: Why the resource's undeclared values must not be removed, or "".
         secret_values: The live values at secret paths.
         without_snapshot: The differences before the comparison with a snapshot, or None if there was none.
-        snapshot_changes: All changes since the scanner's capture, even if the scan found them too.
+        snapshot_changes: All changes since the snapshot, even if the scan found them too.
         ended_acceptances: Ids of the acceptances whose end the snapshot records.
     """
 
@@ -72,8 +72,8 @@ class ResourceScanResult:
     code_check: CodeCheck | None = None
     is_failure_checked: bool = False
     unsettled_paths: tuple[Path, ...] = field(default=(), repr=False)
-    decisions: tuple[Decision, ...] = field(default=(), repr=False)
-    origins: tuple[Decision, ...] = field(default=(), repr=False)
+    decisions: tuple[PathDecision, ...] = field(default=(), repr=False)
+    origins: tuple[PathDecision, ...] = field(default=(), repr=False)
     removal_blocker: str = ""
     secret_values: tuple[str, ...] = field(default=(), repr=False)
     without_snapshot: tuple[Difference, ...] | None = field(default=None, repr=False)

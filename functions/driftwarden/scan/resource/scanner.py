@@ -1,7 +1,6 @@
 """Scan one resource: resolve its baseline, read it and compare.
 
-The baseline has the expected properties: cdkd's record of the live values after the deploy, or else the
-template. Resolving it replaces references, such as `{{resolve:ssm:...}}`, with their values.
+Resolving the baseline replaces references, such as `{{resolve:ssm:...}}`, with their values.
 """
 
 from __future__ import annotations
@@ -14,7 +13,7 @@ from typing import NamedTuple
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import find_gaps
-from driftwarden.compare.explain import Decision
+from driftwarden.compare.explain import PathDecision
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
@@ -71,7 +70,7 @@ from driftwarden.secrets.required_reads import NOT_READ_YET
 class _Comparison(NamedTuple):
     live: Properties
     differences: list[Difference]
-    decisions: tuple[Decision, ...]
+    decisions: tuple[PathDecision, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -298,7 +297,7 @@ class ResourceScanner:
 
     def _compare(self, expected: ExpectedState, live: Properties, read_context: ReadContext) -> _Comparison:
         """Compare, and do it again if a field differs only because botocore cannot read it."""
-        decisions: list[Decision] | None = None
+        decisions: list[PathDecision] | None = None
         if self.records_decisions:
             decisions = []
         differences = expected.compare(live, self.context, decisions)

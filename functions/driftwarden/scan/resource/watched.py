@@ -1,7 +1,6 @@
 """Reads a resource's watched fields, and decides which of their changes are edits.
 
-A watched field is a response field that no template property describes (see `resources/spec/watched.py`).
-Only a snapshot says what to expect of it.
+`resources/spec/watched.py` describes how a type declares its watched fields.
 """
 
 from __future__ import annotations

@@ -1,15 +1,14 @@
 """Detects changes to the live values that no template records, by comparing with earlier scans.
 
-A snapshot (`document.py`) is what the scanner stores about a stack. Its main part is each resource's capture:
-the undeclared values that the resource had after its last deploy.
+`document.py` has the stored format of a snapshot.
 
 The scanner enters through `store.py`. The command and the gate use `reader.py`, which saves nothing. Both
 load the hashes of known secrets (`secret_hashes.py`), and then run `diff.py` for each resource:
 
-1. Decide what to expect (`expected_values.py`). After a deploy, take a new capture (`deployments.py`), but
+1. Decide what to expect (`expected_values.py`). After a deploy, take new values (`deployments.py`), but
    keep the earlier values that the deploy does not explain (`deployment_change.py`, `absorbed.py`).
-2. Compare (`read_comparison.py`) the undeclared values with the capture (`capture_comparison.py`), and the
-   values that we cannot resolve with their hashes (`hidden_changes.py`, `hidden_policies.py`).
+2. Compare (`read_comparison.py`) the undeclared values with the stored ones (`undeclared_comparison.py`), and
+   the values that we cannot resolve with their hashes (`hidden_changes.py`, `hidden_policies.py`).
 3. Set aside what a deploy changed (`side_effect_filter.py`, `side_effects.py`), or a failed one left
    (`failed_stacks.py`), what AWS is still applying (`pending.py`), and what this release reads for the first
    time (`new_reads.py`).

@@ -4,7 +4,7 @@ cdkd captures the live values at each deploy, with any edit that is live then. `
 those paths, and keeps their earlier values in the snapshot. A scan compares with the earlier values.
 
 For example, someone changes an undeclared timeout from 30 to 60, and an unrelated deploy follows. cdkd's
-capture (`record.observed`) now has 60. The snapshot (`deployment.observed`) still has 30, so 60 is reported.
+capture now has 60. The snapshot still has 30, so 60 is reported.
 """
 
 from __future__ import annotations
@@ -32,26 +32,26 @@ def restore_absorbed(
     any dynamic references. `template_paths` tells the comparison to allow undeclared fields there.
     """
     record = encoder.record
-    observed = record.observed
-    if observed is None:
+    capture = record.cdkd_capture
+    if capture is None:
         return replace(record, template_paths=())
 
     template_paths = []
     for path in paths:
-        stored = get_value(deployment.observed, path)
+        stored = get_value(deployment.undeclared_values, path)
         declared = get_value(record.properties, path)
         # A forged snapshot could name any secret in a `{{resolve:...}}` token, so mask such tokens. Then put
         # the live value in place of each mask and matching hash.
         value = map_leaves(stored, _mask_reference)
         value = encoder.restore(value, get_value(result.live, path))
         if declared is not ABSENT and stored == encoder.encode_value(path, declared):
-            if not isinstance(get_value(record.observed, path), list):
+            if not isinstance(get_value(record.cdkd_capture, path), list):
                 # It was restored from the template, so it lacks the fields that AWS fills in.
                 template_paths.append(path)
-            observed = replace_value(observed, path, declared)
+            capture = replace_value(capture, path, declared)
         elif not any(iter_tokens([*path, value])):
-            observed = replace_value(observed, path, value)
-    return replace(record, observed=observed, template_paths=tuple(template_paths))
+            capture = replace_value(capture, path, value)
+    return replace(record, cdkd_capture=capture, template_paths=tuple(template_paths))
 
 
 def _mask_reference(leaf: Any) -> Any:
@@ -64,13 +64,13 @@ def mark_absorbed(
     item: Difference,
     deployment: DeploymentSnapshot,
     open_paths: Sequence[Path],
-    captured_at: str,
+    first_read_at: str,
     encoder: ValueEncoder,
 ) -> Difference:
     """Return a difference with what earlier scans know about it.
 
     A template mismatch at one of the `open_paths` was drift before cdkd captured it. At an absorbed path, the
-    expected value comes from the snapshot, which was first taken at `captured_at`.
+    expected value comes from the snapshot, which was first taken at `first_read_at`.
     """
     if item.kind is Kind.TEMPLATE_MISMATCH:
         item = replace(item, seen_as_drift=overlaps(item.path, open_paths))
@@ -79,4 +79,4 @@ def mark_absorbed(
     # Only a hash of the earlier value is left, so show the live value in that form, and allow no revert.
     if is_hashed(item.expected):
         item = replace(encoder.encode_difference(item), expected=item.expected, revertible=False)
-    return replace(item, source=Source.SNAPSHOT, since=captured_at)
+    return replace(item, source=Source.SNAPSHOT, since=first_read_at)

@@ -1,7 +1,4 @@
-"""Tells which acceptances are in force, and which have ended.
-
-An acceptance is a person's decision to suppress the finding at one path while it has one value.
-"""
+"""Tells which acceptances are in force, and which have ended."""
 
 from __future__ import annotations
 
@@ -27,14 +24,13 @@ def find_accepted_captures(state: StackState) -> dict[str, list[Path]]:
 
     `cdkd drift` expects these values although the template has others. So does `drift` without `--strict`.
 
-    The capture (`record.observed`) is the copy of the live values in cdkd's state.
     """
     paths: dict[str, list[Path]] = {}
     for name, record in state.records.items():
-        if record.observed is None:
+        if record.cdkd_capture is None:
             continue
         for item in state.acceptances.get(name, ()):
-            captured = get_element(record.resource_type, record.observed, item.path)
+            captured = get_element(record.resource_type, record.cdkd_capture, item.path)
             if not item.is_redeclared and unwrap_pair(captured) == unwrap_pair(item.value):
                 paths.setdefault(name, []).append(item.path)
     return paths

@@ -1,7 +1,7 @@
-"""Digests each property, list element and child that a scan outside a deploy found correct.
+"""Hashes each property, list element and child that a scan outside a deploy found correct.
 
 During the next deploy, `outdated_values.py` uses them to recognize the values that are not updated yet. A
-value with a secret gets no digest, so it is reported as usual.
+value with a secret gets no hash, so it is reported as usual.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, lis
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 
 _CHILD_PATH: Final = ("Child",)
 """A placeholder for the check for secrets, because an attached value has no property path."""
@@ -29,19 +29,19 @@ NONE_CORRECT: Final = ""
 """The entry of a property of which no value is known to be correct."""
 
 
-def digest_correct_values(
+def hash_correct_values(
     result: ResourceScanResult, encoder: ValueEncoder, stack: SiblingLookup
 ) -> dict[str, str]:
     """Return the `ResourceSnapshot.correct_values` of a resource.
 
-    Each entry has the digests of the correct values, separated by spaces. A property that is unset and has no
+    Each entry has the hashes of the correct values, separated by spaces. A property that is unset and has no
     finding has no entry.
     """
-    return _digest_properties(result, encoder) | _digest_attachments(result, encoder, stack)
+    return _hash_properties(result, encoder) | _hash_attachments(result, encoder, stack)
 
 
-def _digest_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dict[str, str]:
-    """Digest each property without a finding, and each list element without one.
+def _hash_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dict[str, str]:
+    """Hash each property without a finding, and each list element without one.
 
     A difference with a `parent` concerns one element, so the other elements of its list are still correct.
     """
@@ -50,8 +50,8 @@ def _digest_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dic
     unchecked = (*(gap.path for gap in result.resource.gaps), *result.resource.unknown_paths)
     skipped = {path[0] for path in unchecked if path}
     skipped |= {item.path[0] for item in reported if not item.parent}
-    digests = {build_property_key(name): NONE_CORRECT for name in skipped}
-    digests |= {build_property_key(item.path[0]): NONE_CORRECT for item in reported}
+    hashes = {build_property_key(name): NONE_CORRECT for name in skipped}
+    hashes |= {build_property_key(item.path[0]): NONE_CORRECT for item in reported}
 
     # Values that change by themselves would make every scan write the snapshot.
     changing = (*root.rules.service_written, *root.rules.autoscaled_by)
@@ -68,11 +68,11 @@ def _digest_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dic
                 ]
             if not edited:
                 correct.append(((name,), value))
-        digests[build_property_key(name)] = _join_digests(encoder, correct)
-    return digests
+        hashes[build_property_key(name)] = _join_hashes(encoder, correct)
+    return hashes
 
 
-def _digest_attachments(
+def _hash_attachments(
     result: ResourceScanResult, encoder: ValueEncoder, stack: SiblingLookup
 ) -> dict[str, str]:
     attached: dict[str, list[Any]] = defaultdict(list)
@@ -82,13 +82,13 @@ def _digest_attachments(
     for name, policy in _iter_sibling_policies(result.record, stack):
         attached[name].append(policy)
 
-    digests = {}
+    hashes = {}
     for name, items in attached.items():
         if items:
-            digests[build_attachments_key(name)] = _join_digests(
+            hashes[build_attachments_key(name)] = _join_hashes(
                 encoder, [(_CHILD_PATH, item) for item in items]
             )
-    return digests
+    return hashes
 
 
 def _iter_sibling_policies(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[str, Any]]:
@@ -102,12 +102,12 @@ def _iter_sibling_policies(record: ResourceState, stack: SiblingLookup) -> Itera
 
 def build_property_key(name: str | int) -> str:
     """Return the key of the entry for a top-level property."""
-    return digest_value(name)
+    return hash_value(name)
 
 
 def build_attachments_key(name: str) -> str:
     """Return the key of the entry for what other resources attach to a property or child collection."""
-    return digest_value([name])
+    return hash_value([name])
 
 
 def get_nonempty_values(result: ResourceScanResult) -> dict[str, Any]:
@@ -116,16 +116,16 @@ def get_nonempty_values(result: ResourceScanResult) -> dict[str, Any]:
     return {name: value for name, value in values.items() if not is_deeply_empty(value)}
 
 
-def _join_digests(encoder: ValueEncoder, values: Iterable[tuple[Path, Any]]) -> str:
-    """Join the digests of the values without a secret. A path only serves to recognize secrets."""
+def _join_hashes(encoder: ValueEncoder, values: Iterable[tuple[Path, Any]]) -> str:
+    """Join the hashes of the values without a secret. A path only serves to recognize secrets."""
     return " ".join(
-        sorted({digest_unordered(value) for path, value in values if not encoder.is_secret(path, value)})
+        sorted({hash_unordered(value) for path, value in values if not encoder.is_secret(path, value)})
     )
 
 
-def digest_unordered(value: Any) -> str:
-    """Digest a value, whatever the order of its lists."""
-    return digest_value(sort_lists(to_json_value(value)))
+def hash_unordered(value: Any) -> str:
+    """Hash a value, whatever the order of its lists."""
+    return hash_value(sort_lists(to_json_value(value)))
 
 
 def sort_lists(value: Any) -> Any:

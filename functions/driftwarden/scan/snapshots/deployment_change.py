@@ -1,10 +1,10 @@
-"""Carries a resource's capture (`observed`, its undeclared values after a deploy) across the next deploy.
+"""Carries a resource's undeclared values across a deploy.
 
 Suppose that someone changes a queue's undeclared `MaximumMessageSize`, and a deploy then changes only its
-`DelaySeconds`. The new capture has the edited size: it has absorbed the edit. No change to the template
-explains that difference between the two captures, so the earlier size stays expected.
+`DelaySeconds`. The read after the deploy has the edited size. No change to the template explains that
+difference between the two reads, so the earlier size stays expected.
 
-The rule: trust the new capture only where the deploy explains it, and keep the values of open findings out of
+The rule: trust the new read only where the deploy explains it, and keep the values of open findings out of
 it.
 """
 
@@ -22,16 +22,16 @@ from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.capture import is_captured_by_scanner, is_declared
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, OpenFinding
 from driftwarden.scan.snapshots.origin import OriginFinder
 from driftwarden.scan.snapshots.redeclared import exclude_open_finding, restore_open_elements
 from driftwarden.scan.snapshots.template_change import TemplateChange
+from driftwarden.scan.snapshots.undeclared_values import is_declared, is_outside_capture
 from driftwarden.scan.snapshots.unexplained_values import UnexplainedValueFinder
 
 
-class _CorrectedCapture(NamedTuple):
-    observed: Any
+class _CorrectedValues(NamedTuple):
+    undeclared_values: Any
     corrected_paths: list[Path]
 
 
@@ -71,19 +71,17 @@ class DeploymentChange:
             origins=origins,
         )
         earlier = finder.find(template_paths)
-        observed = self.new.observed
-        for path, value in (earlier.in_scanner_capture | earlier.in_cdkd_capture).items():
-            observed = replace_value(observed, path, value)
+        undeclared_values = self.new.undeclared_values
+        for path, value in (earlier.outside_capture | earlier.in_capture).items():
+            undeclared_values = replace_value(undeclared_values, path, value)
 
-        # 2. Remove the values of open findings that the capture still has.
-        reported = [item.path for item in result.differences if is_captured_by_scanner(record, item.path)]
-        capture = self._remove_open_edits(observed, result, skipped=[*template_paths, *reported])
+        # 2. Remove the values of open findings that the new read still has.
+        reported = [item.path for item in result.differences if is_outside_capture(record, item.path)]
+        corrected = self._remove_open_edits(undeclared_values, result, skipped=[*template_paths, *reported])
 
         # 3. A scan cannot correct the capture in cdkd's state, so tell later scans where to override it.
-        absorbed_paths = list(earlier.in_cdkd_capture)
-        absorbed_paths += [
-            path for path in capture.corrected_paths if not is_captured_by_scanner(record, path)
-        ]
+        absorbed_paths = list(earlier.in_capture)
+        absorbed_paths += [path for path in corrected.corrected_paths if not is_outside_capture(record, path)]
 
         # A field that AWS introduced after this date is no edit. The date moves only with an update.
         schema_date = self.old.schema_date
@@ -91,7 +89,7 @@ class DeploymentChange:
             schema_date = self.new.schema_date
         return self.new.model_copy(
             update={
-                "observed": capture.observed,
+                "undeclared_values": corrected.undeclared_values,
                 "schema_date": schema_date,
                 "absorbed_paths": tuple(dict.fromkeys(absorbed_paths)),
                 "ended_acceptances": self.old.ended_acceptances,
@@ -99,52 +97,52 @@ class DeploymentChange:
         )
 
     def _remove_open_edits(
-        self, observed: Any, result: ResourceScanResult, skipped: Sequence[Path]
-    ) -> _CorrectedCapture:
-        """Take the edits of open findings out of `observed`, so that they are still reported."""
+        self, undeclared_values: Any, result: ResourceScanResult, skipped: Sequence[Path]
+    ) -> _CorrectedValues:
+        """Take the edits of open findings out of `undeclared_values`, so that they are still reported."""
         record = self.encoder.record
         resource_type = record.resource_type
-        unhashed_capture = {**(result.live or {}), **(record.observed or {})}
-        encoder = replace(self.encoder, record=replace(record, observed=unhashed_capture))
+        unhashed_values = {**(result.live or {}), **(record.cdkd_capture or {})}
+        encoder = replace(self.encoder, record=replace(record, cdkd_capture=unhashed_values))
 
         corrected_paths = []
         for finding in self.open_findings:
             path = finding.path
-            captured = get_element(resource_type, self.new.observed, path)
-            if captured is ABSENT:
+            after_deploy = get_element(resource_type, self.new.undeclared_values, path)
+            if after_deploy is ABSENT:
                 continue
-            is_already_corrected = get_element(resource_type, observed, path) != captured
+            is_already_corrected = get_element(resource_type, undeclared_values, path) != after_deploy
             if is_already_corrected or overlaps(path, skipped):
                 continue
 
-            unedited = self._undo_edit(finding, captured, encoder)
-            if unedited != captured:
-                observed = replace_element(resource_type, observed, path, unedited)
+            unedited = self._undo_edit(finding, after_deploy, encoder)
+            if unedited != after_deploy:
+                undeclared_values = replace_element(resource_type, undeclared_values, path, unedited)
                 corrected_paths.append(_remove_element_key(resource_type, path))
-        return _CorrectedCapture(observed, corrected_paths)
+        return _CorrectedValues(undeclared_values, corrected_paths)
 
-    def _undo_edit(self, finding: OpenFinding, captured: Any, encoder: ValueEncoder) -> Any:
-        """Return a captured value without the edit that a finding reported."""
+    def _undo_edit(self, finding: OpenFinding, after_deploy: Any, encoder: ValueEncoder) -> Any:
+        """Return the value after the deploy without the edit that a finding reported."""
         record = self.encoder.record
         path = finding.path
         if not is_declared(record, path):
-            return exclude_open_finding(finding, captured, encoder)
-        if not is_captured_by_scanner(record, path):
-            return captured  # The scan checks cdkd's capture of a declared value against the template.
+            return exclude_open_finding(finding, after_deploy, encoder)
+        if not is_outside_capture(record, path):
+            return after_deploy  # The scan checks cdkd's capture of a declared value against the template.
 
         declared = encoder.encode_value(path, get_element(record.resource_type, record.properties, path))
-        earlier = get_element(record.resource_type, self.old.observed, path)
+        earlier = get_element(record.resource_type, self.old.undeclared_values, path)
         if earlier is ABSENT:
             earlier = declared
-        return restore_open_elements(finding, captured, earlier, encoder)
+        return restore_open_elements(finding, after_deploy, earlier, encoder)
 
 
 def _list_template_paths(
     record: ResourceState, result: ResourceScanResult, open_paths: Sequence[Path]
 ) -> list[Path]:
-    """List the paths at which the template, and no capture, supplies the expected value."""
+    """List the paths at which the template, and no earlier read, supplies the expected value."""
     # A list of attributes, such as a load balancer's, declares only some of them. An open finding at
-    # another attribute needs the capture's value, so leave out its list.
+    # another attribute needs the value that was read, so leave out its list.
     parents = {path[:-1] for path in open_paths if not is_declared(record, path)}
     attribute_lists = {
         path

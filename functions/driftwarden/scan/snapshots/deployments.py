@@ -1,10 +1,9 @@
-"""Summarizes what a deploy left: which physical resource, with which declaration and which capture.
+"""Summarizes what a deploy left: which physical resource, with which declaration and undeclared values.
 
 `deployment_change.py` compares two such summaries.
 
-A capture is the record of a resource's live values after a deploy. cdkd keeps one in its state
-(`record.observed`), and the scanner captures what that lacks. A summary has the undeclared values of both,
-but only digests (short hashes) of the declared ones.
+A summary has the undeclared values of cdkd's capture and of the scanner's read, but only hashes of the
+declared ones.
 """
 
 from __future__ import annotations
@@ -29,25 +28,25 @@ from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.snapshots.capture import drop_declared
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, DeployStamp, ResourceSnapshot
 from driftwarden.scan.snapshots.template_change import count_declared_fields
+from driftwarden.scan.snapshots.undeclared_values import drop_declared
 from driftwarden.secrets.aliases import get_aliases
-from driftwarden.secrets.digests import digest_declaration, digest_value, mask_declaration
+from driftwarden.secrets.declaration_hashes import hash_declaration, hash_value, mask_declaration
 
 
 def build_stamp(record: ResourceState, origin: StateOrigin) -> DeployStamp:
     """Return the stamp of the deploy that a stack's state shows for a resource."""
-    declarations = {name: digest_declaration(record, (name,)) for name in record.properties}
+    declarations = {name: hash_declaration(record, (name,)) for name in record.properties}
     if record.deployed_at:
         deployed_at = record.deployed_at.isoformat()
-        revision = digest_value(str(record.deployed_at))
+        revision = hash_value(str(record.deployed_at))
     else:
         # cdkd records no time per resource, and also writes its state for other resources and for `--accept`.
         # Its updates show only in the declaration and in what it records about the secrets that it sent.
         deployed_at = ""
         versions = {token: item.versions for token, item in record.provenance.items()}
-        revision = digest_value([declarations, versions, record.no_echo_macs])
+        revision = hash_value([declarations, versions, record.no_echo_macs])
     return DeployStamp(
         state_etag=origin.etag,
         identity=identify_resource(record, origin),
@@ -58,7 +57,7 @@ def build_stamp(record: ResourceState, origin: StateOrigin) -> DeployStamp:
 
 
 def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Properties) -> DeploymentSnapshot:
-    """Summarize the template and capture of `encoder.record`. `read` is the scanner's part of the capture."""
+    """Summarize the template and capture of `encoder.record`. `read` has the other undeclared values."""
     record = encoder.record
     stamp = build_stamp(record, origin)
     declarations = stamp.declarations
@@ -66,23 +65,25 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
     parts = {}
     for name in declarations:
         for path, content in _iter_parts(root.get_child(name), mask_declaration(record, name)):
-            parts[digest_value(path)] = digest_value(content)
+            parts[hash_value(path)] = hash_value(content)
 
     # AWS returns some declared properties under a second name, which must not count as undeclared.
     aliases = {alias for name in declarations for alias in get_aliases(record.resource_type, name)}
     other_spellings = aliases - declarations.keys()
-    captured = {name: value for name, value in (record.observed or {}).items() if name not in other_spellings}
+    captured = {
+        name: value for name, value in (record.cdkd_capture or {}).items() if name not in other_spellings
+    }
     undeclared = drop_declared(captured, record.properties)
     if record.provisioned_by == "cc-api":
         # Cloud Control omits some declared settings, so only an earlier capture shows that one was removed.
         undeclared |= {name: value for name, value in captured.items() if isinstance(value, Mapping)}
 
-    captured_by = "scanner" if record.observed is None else "cdkd"
+    captured_by = "scanner" if record.cdkd_capture is None else "cdkd"
     return DeploymentSnapshot(
         **stamp.model_dump(),
         parts=parts,
         declared_fields=count_declared_fields(record),
-        observed=encoder.encode({**read, **undeclared}),
+        undeclared_values=encoder.encode({**read, **undeclared}),
         captured_by=captured_by,
         schema_date=get_schema_date(),
         read_formats=get_read_formats(record),
@@ -91,19 +92,19 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
 
 
 def identify_resource(record: ResourceState, origin: StateOrigin) -> str:
-    """Return a digest that changes if the resource is replaced or its stack is created again.
+    """Return a hash that changes if the resource is replaced or its stack is created again.
 
-    Only a CloudFormation stack has an ARN. cdkd can replace a resource under the same id, so its digest also
+    Only a CloudFormation stack has an ARN. cdkd can replace a resource under the same id, so its hash also
     covers the properties that force a replacement.
     """
     if origin.stack_arn:
         # A replacement always has a new id. Leave out the properties, which can be unknown for a single scan.
-        return digest_value([record.resource_type, record.source_id, origin.stack_arn])
+        return hash_value([record.resource_type, record.source_id, origin.stack_arn])
     create_only = get_type_rules(record.resource_type).schema.create_only
     immutable = {
-        name: digest_declaration(record, (name,)) for name in record.properties if (name,) in create_only
+        name: hash_declaration(record, (name,)) for name in record.properties if (name,) in create_only
     }
-    return digest_value([record.resource_type, record.physical_id + record.stack_instance_id, immutable])
+    return hash_value([record.resource_type, record.physical_id + record.stack_instance_id, immutable])
 
 
 def follow_resources(
@@ -139,14 +140,16 @@ def merge_values(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, An
     return merged
 
 
-def replace_captured(observed: Properties | None, path: Path, value: Any, encoder: ValueEncoder) -> Any:
-    """Return a capture with another value or list element at `path`."""
+def replace_undeclared_value(
+    undeclared_values: Properties | None, path: Path, value: Any, encoder: ValueEncoder
+) -> Any:
+    """Return the undeclared values with another value or list element at `path`."""
     declared = get_value(encoder.record.properties, path[:-1])
     if isinstance(declared, list):
-        # A capture omits a list that equals the template, so add the list before replacing its element.
+        # A snapshot omits a list that equals the template, so add the list before replacing its element.
         declared_list = encoder.encode(replace_value({}, path[:-1], declared))
-        observed = merge_values(declared_list, observed or {})
-    return replace_element(encoder.record.resource_type, observed, path, value)
+        undeclared_values = merge_values(declared_list, undeclared_values or {})
+    return replace_element(encoder.record.resource_type, undeclared_values, path, value)
 
 
 def _iter_parts(prop: PropertyContext, declared: Any) -> Iterator[tuple[Path, Any]]:

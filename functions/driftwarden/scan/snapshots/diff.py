@@ -3,11 +3,6 @@
 The results that come in were already compared with the template. This adds the changes that only an earlier
 read can show, such as an edit of a timeout that the template omits. `diff_all` runs `diff` for each resource,
 checks the code of all functions together, and then runs `_finish` for each resource.
-
-Terms:
-    capture: The undeclared values that the resource had after its last deploy (`deployment.observed`).
-    side effect: An undeclared value that a deploy changed. It is suppressed at first, and enters the capture
-        once CloudTrail confirms that nobody else wrote.
 """
 
 from __future__ import annotations
@@ -17,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from driftwarden.compare.explain import Decision, Verdict
+from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.core.property_paths import get_value
@@ -29,8 +24,8 @@ from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.acceptances import iter_ended
-from driftwarden.scan.snapshots.correct_values import digest_correct_values
-from driftwarden.scan.snapshots.deployments import identify_resource, replace_captured
+from driftwarden.scan.snapshots.correct_values import hash_correct_values
+from driftwarden.scan.snapshots.deployments import identify_resource, replace_undeclared_value
 from driftwarden.scan.snapshots.document import (
     DeploymentSnapshot,
     FailureSnapshot,
@@ -103,7 +98,7 @@ class SnapshotDiffer:
         """Return the result with the changes since the snapshot, and the snapshot to store.
 
         `stored` is never modified, and is returned if this read must not replace it. Values stay as
-        captured, so a change is reported for as long as it persists.
+        adopted, so a change is reported for as long as it persists.
         """
         if result.resolved_baseline is None:  # Nothing was compared.
             return self._diff_unread(result, stored)
@@ -165,7 +160,7 @@ class SnapshotDiffer:
             return True
         if not (snapshot and snapshot.deployment):
             return False
-        return bool(get_value(snapshot.deployment.observed, (CODE_HASH,)) == result.code_hash)
+        return bool(get_value(snapshot.deployment.undeclared_values, (CODE_HASH,)) == result.code_hash)
 
     def _finish(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None, snapshot: ResourceSnapshot | None
@@ -227,8 +222,8 @@ class SnapshotDiffer:
             snapshot = record_ended_acceptances(snapshot, iter_ended(state, result))
         if self.saves_snapshots and result.resolved_baseline and not self._is_deploying:
             encoder = ValueEncoder(result.record, result.resolved_baseline, self.hasher)
-            digests = digest_correct_values(result, encoder, self.scanner.context)
-            snapshot = snapshot.model_copy(update={"correct_values": digests})
+            hashes = hash_correct_values(result, encoder, self.scanner.context)
+            snapshot = snapshot.model_copy(update={"correct_values": hashes})
         return snapshot
 
     def _follow_pending(
@@ -292,10 +287,12 @@ class SnapshotDiffer:
 def _build_next_snapshot(
     expected: ExpectedValues, compared: ComparedRead, separated: SeparatedSideEffects
 ) -> ResourceSnapshot:
-    """Return the snapshot with the new hashes, and with the confirmed side effects in its capture."""
-    observed = compared.capture.update_capture()
+    """Return the snapshot with the new hashes, and with the values of the confirmed side effects."""
+    undeclared_values = compared.undeclared.update_undeclared_values()
     for item in separated.confirmed:
-        observed = replace_captured(observed, item.path, item.live, expected.encoder)
+        undeclared_values = replace_undeclared_value(
+            undeclared_values, item.path, item.live, expected.encoder
+        )
 
     snapshot = expected.snapshot
     unresolved = compared.unresolved
@@ -305,7 +302,7 @@ def _build_next_snapshot(
         policies = snapshot.foreign_policies | policies
     return snapshot.model_copy(
         update={
-            "deployment": expected.deployment.model_copy(update={"observed": observed}),
+            "deployment": expected.deployment.model_copy(update={"undeclared_values": undeclared_values}),
             "side_effects": separated.pending,
             "unresolved": unresolved,
             "foreign_policies": policies,
@@ -313,9 +310,9 @@ def _build_next_snapshot(
     )
 
 
-def _to_decision(origin: RecordedOrigin) -> Decision:
+def _to_decision(origin: RecordedOrigin) -> PathDecision:
     verdict = Verdict.ADOPTED if origin.is_adopted else Verdict.DIFFERS
-    return Decision(origin.path, verdict, f"{origin.reason} The scan of {origin.at} decided that.")
+    return PathDecision(origin.path, verdict, f"{origin.reason} The scan of {origin.at} decided that.")
 
 
 def _get_deployment(snapshot: ResourceSnapshot | None) -> DeploymentSnapshot | None:

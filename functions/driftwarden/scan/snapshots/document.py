@@ -30,10 +30,10 @@ class DeployStamp(LenientModel):
 
     Attributes:
         state_etag: Changes with each deploy of the stack.
-        identity: Digest of the physical id and the create-only properties. It changes on replacement.
+        identity: Hash of the physical id and the create-only properties. It changes on replacement.
         revision: Changes when a deploy updates the resource. Empty if release 0.6.0 stored the stamp.
         deployed_at: When CloudFormation last updated the resource. Empty for cdkd.
-        declarations: Digest of each declared top-level property.
+        declarations: Hash of each declared top-level property.
     """
 
     state_etag: str
@@ -55,20 +55,20 @@ class DeploymentSnapshot(DeployStamp):
     """A stamp, with the details for a comparison with the resource after its next deploy.
 
     Attributes:
-        parts: Digest of each part of a declared property (see `deployments.py`), by the digest of its path.
+        parts: Hash of each part of a declared property (see `deployments.py`), by the hash of its path.
         declared_fields: How often the template sets each field (see `template_change.py`).
-        observed: The capture: the trusted undeclared values after the deploy (see `capture.py`).
+        undeclared_values: The trusted values after the deploy (see `undeclared_values.py`).
         captured_by: `cdkd` if the state has a capture, or else `scanner`.
-        schema_date: The date of the bundled schemas when the capture was taken.
+        schema_date: The date of the bundled schemas when the values were read.
         read_formats: The type's format numbers at that time (see `ResourceType`).
-        captured_names: The declared properties that the capture contained.
-        absorbed_paths: Where cdkd's capture differs from `observed` although the template did not change.
+        captured_names: The declared properties that the baseline contained.
+        absorbed_paths: Where cdkd's capture differs from `undeclared_values` without a template change.
         ended_acceptances: Ids of the acceptances that ended. No rollback or repeated edit revives them.
     """
 
     parts: dict[str, str] = Field(default={})
     declared_fields: dict[str, int] = Field(default={})
-    observed: dict[str, Any] | None
+    undeclared_values: Annotated[dict[str, Any] | None, Field(alias="observed")]
     captured_by: str = ""
     schema_date: date = date.min
     read_formats: dict[str, int] = Field(default={})
@@ -123,7 +123,7 @@ class UnresolvedSnapshot(LenientModel):
     Attributes:
         expected: Hash of the value that was adopted, at the time `since`.
         last_seen: Hash of the value in the last scan.
-        declaration: Digest of the template at that path, when the expected value was last live.
+        declaration: Hash of the template at that path, when the expected value was last live.
         deployed_at: Always empty. The command of release 0.6.0 rejects an entry without this field.
         revision: Only release 0.6.0 set it. `complete_stamp` copies it to the `DeployStamp`.
         follows_update: A deploy has updated the resource since the value was last read.
@@ -193,10 +193,10 @@ class ResourceSnapshot(LenientModel):
     Attributes:
         captured_at: When the resource was first read (ISO 8601, UTC).
         values: Always empty. The command of release 0.6.0 rejects a snapshot without this field.
-        unresolved: The hashes of hidden values (see `hidden_changes.py`), by the digest of their path.
+        unresolved: The hashes of hidden values (see `hidden_changes.py`), by the hash of their path.
         foreign_policies: The hashes of other stacks' policies (see `hidden_policies.py`), keyed the same way.
         stack_tags: The (property, key) of each stack tag that the resource has had.
-        correct_values: Digests of the live values without a finding (see `correct_values.py`), if recorded.
+        correct_values: Hashes of the live values without a finding (see `correct_values.py`), if recorded.
         pending: The values that a deploy set and AWS has not applied yet, by property (see `pending.py`).
         origins: The reasons that `explain` prints.
         failure: Set while the last deploy is a failed one.
@@ -252,10 +252,10 @@ class StackSnapshot(VersionedModel):
     The other fields let a resource move to another stack (see `moves.py`).
 
     Attributes:
-        resource_ids: A digest that identifies the resource in any stack, by logical id.
-        departed: By that digest.
+        resource_ids: A hash that identifies the resource in any stack, by logical id.
+        departed: By that hash.
         inherited_keys: By `ResourceSnapshot.key_id`.
-        indexed_at: When these digests were written to the index, or "" if that is due.
+        indexed_at: When these hashes were written to the index, or "" if that is due.
     """
 
     schema_version: Literal[1] = 1

@@ -1,8 +1,6 @@
 """Decides which values to expect of a resource, from its stored snapshot and any deploy since then.
 
 Terms:
-    capture: The undeclared values that the resource had after its last deploy (`deployment.observed`).
-    absorbed: An edit that was live during a deploy, so that cdkd recorded it as an expected value.
     read format: The version of the way a property is read, which an upgrade of Driftwarden can change.
 """
 
@@ -18,12 +16,12 @@ from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.absorbed import restore_absorbed
-from driftwarden.scan.snapshots.capture import read_capture
 from driftwarden.scan.snapshots.deployment_change import DeploymentChange
 from driftwarden.scan.snapshots.deployments import describe_deployment
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import OriginFinder
+from driftwarden.scan.snapshots.undeclared_values import read_undeclared_values
 from driftwarden.scan.snapshots.updates import (
     complete_stamp,
     follow_deploy,
@@ -38,7 +36,7 @@ class ExpectedValues:
 
     Attributes:
         snapshot: The stored snapshot, or an empty one for a new or replaced resource.
-        deployment: The current deployment and its capture. It supersedes `snapshot.deployment`.
+        deployment: The current deployment and its undeclared values. It supersedes `snapshot.deployment`.
         record: The resource's expected state, corrected for absorbed edits and stack tags.
         is_corrected: Whether that correction changed the state that the first scan used.
         still_open_paths: The paths of earlier findings that would stay open without a comparison.
@@ -92,7 +90,7 @@ class ExpectedValuesBuilder:
         origin = self.scanner.state.origin
         if stored is None or stored.deployment is None:
             return create_snapshot(self.now), describe_deployment(
-                encoder, origin, read_capture(result, record)
+                encoder, origin, read_undeclared_values(result, record)
             )
 
         old = complete_stamp(stored, stored.deployment, record, origin)
@@ -100,12 +98,14 @@ class ExpectedValuesBuilder:
             changed = self.findings.list_open_paths(result)
             if stored.side_effects:
                 changed += [change.path for change in stored.side_effects.changes]
-            old = update_read_formats(old, changed, encoder.encode(read_capture(result, record)), record)
+            old = update_read_formats(
+                old, changed, encoder.encode(read_undeclared_values(result, record)), record
+            )
         # The ETag identifies the stack's state, so an equal one means that nothing was deployed.
         if old.state_etag == origin.etag:
             return stored, old
 
-        new = describe_deployment(encoder, origin, read_capture(result, record))
+        new = describe_deployment(encoder, origin, read_undeclared_values(result, record))
         if old.identity != new.identity:  # The resource was replaced.
             return create_snapshot(self.now), new
         change = DeploymentChange(self.findings.list_open(record.logical_id), old, new, encoder)

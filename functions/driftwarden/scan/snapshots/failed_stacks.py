@@ -18,7 +18,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
 
-from driftwarden.compare.explain import Decision, Verdict
+from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -110,11 +110,11 @@ class FailureFilter:
             origin = origins.find(result, [item], evidence, is_reported=overlaps(item.path, self.open_paths))
             if origin.kind is OriginKind.DEPLOY:
                 explained.append(item)
-                decisions.append(Decision(item.path, Verdict.ADOPTED, origin.reason))
+                decisions.append(PathDecision(item.path, Verdict.ADOPTED, origin.reason))
             elif origin.kind is OriginKind.UNKNOWN:
                 uncertain.append(item)
             elif evidence is not DeployEvidence.NONE:
-                decisions.append(Decision(item.path, Verdict.DIFFERS, origin.reason))
+                decisions.append(PathDecision(item.path, Verdict.DIFFERS, origin.reason))
 
         result = replace(result, origins=tuple(decisions), is_failure_checked=True)
         if self.scanner.state.failed_operation:

@@ -24,7 +24,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deployments import build_stamp
 from driftwarden.scan.snapshots.document import ResourceSnapshot
 from driftwarden.scan.snapshots.origin import DeployEvidence
-from driftwarden.scan.snapshots.outdated_values import find_earlier_value, has_digest
+from driftwarden.scan.snapshots.outdated_values import find_earlier_value, has_correct_hash
 
 
 @dataclass(frozen=True)
@@ -92,7 +92,7 @@ class FailureEvidenceFinder:
 
     @cached_property
     def _declarations(self) -> dict[str, str]:
-        """The digests of the template's properties, in the form that a snapshot stores."""
+        """The hashes of the template's properties, in the form that a snapshot stores."""
         state = self.scanner.state
         return build_stamp(state.records[self._logical_id], state.origin).declarations
 
@@ -129,7 +129,7 @@ class FailureEvidenceFinder:
         # The operation did not touch the resource, so it is enough to know the earlier value: from the
         # snapshot, or from a declaration that did not change.
         name = str(item.path[0])
-        if item.source is Source.SNAPSHOT or has_digest(self.snapshot, name):
+        if item.source is Source.SNAPSHOT or has_correct_hash(self.snapshot, name):
             return True
         return name != CODE_HASH and now.get(name) == before.get(name)
 

@@ -33,7 +33,7 @@ from driftwarden.scan.snapshots.hidden_values import (
     is_removed,
 )
 from driftwarden.secrets import OfflineResolver, ResolvedBaseline, resolve_baseline
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 from driftwarden.secrets.required_reads import get_record_tokens
 
 
@@ -42,7 +42,7 @@ class HiddenChanges:
     """The outcome for one resource.
 
     Attributes:
-        entries: The hashes to store, by the digest of their path.
+        entries: The hashes to store, by the hash of their path.
         hashed_paths: The paths that were compared with an earlier hash, or have one for when they return.
         detects_edit: For each hidden value, whether the next scan will notice an edit.
     """
@@ -88,7 +88,7 @@ def _compare_values(
     hidden_now = _index_unknown(result, checker.encoder.baseline.values, checker.scanner)
     values = _add_possibly_hidden(hidden_now, result, checker.encoder.record, checker.scanner)
     reported_paths = [item.path for item in result.differences]
-    keys = {path: digest_value(result.mask_path(Difference(path=path))) for path in values}
+    keys = {path: hash_value(result.mask_path(Difference(path=path))) for path in values}
     unmatched_keys = stored.keys() - keys.values()
 
     changes = HiddenChanges()

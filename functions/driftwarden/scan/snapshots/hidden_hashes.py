@@ -26,7 +26,7 @@ from driftwarden.scan.snapshots.document import UnresolvedSnapshot
 from driftwarden.scan.snapshots.hidden_values import HiddenValue
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.secrets import MASK
-from driftwarden.secrets.digests import digest_declaration
+from driftwarden.secrets.declaration_hashes import hash_declaration
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -122,7 +122,7 @@ class HashChecker:
     def _is_secret(self, old: UnresolvedSnapshot, value: HiddenValue) -> bool:
         path = value.change.path
         encoder = self.encoder
-        if not is_keyed(old.expected) and old.declaration == self._digest_declaration(path):
+        if not is_keyed(old.expected) and old.declaration == self._hash_declaration(path):
             # A reference that cannot be resolved counts as a secret, but this one was known to be none.
             encoder = replace(encoder, baseline=replace(encoder.baseline, mask=None))
         return encoder.is_secret(path, value.change.live)
@@ -132,7 +132,7 @@ class HashChecker:
             expected=live_hash,
             last_seen=live_hash,
             since=since,
-            declaration=self._digest_declaration(path),
+            declaration=self._hash_declaration(path),
             read_format=self._sum_read_formats(path),
         )
 
@@ -159,9 +159,9 @@ class HashChecker:
             self.encoder.may_match(stored_hash, texts) for texts in (value.undeclared_scalars, value.scalars)
         )
 
-    def _digest_declaration(self, path: Path) -> str:
+    def _hash_declaration(self, path: Path) -> str:
         record = self.encoder.record
-        return digest_declaration(record.without_lookups or record, path)
+        return hash_declaration(record.without_lookups or record, path)
 
     def _sum_read_formats(self, path: Path) -> int:
         """Return a number that changes if a release reads this property, or all ("*"), in a new format."""

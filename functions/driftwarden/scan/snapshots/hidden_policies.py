@@ -35,7 +35,7 @@ from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.document import ForeignPolicySnapshot
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 
 _DEPLOYING: Final = "deploying"
 _REASON: Final = "its secret or unknown parts were compared only with an earlier read"
@@ -55,7 +55,7 @@ def check_hidden_policies(
     for index, item in enumerate(differences):
         if item.is_expected or not _list_statements(item.live):
             continue
-        key = digest_value(result.mask_path(item))
+        key = hash_value(result.mask_path(item))
         old = stored.get(key)
         if trusted := _build_trusted_entry(item, old, result, encoder, context, origins):
             entries[key] = trusted

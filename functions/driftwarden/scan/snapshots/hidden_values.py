@@ -19,7 +19,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.capture import is_externally_managed
+from driftwarden.scan.snapshots.undeclared_values import is_externally_managed
 from driftwarden.secrets import MASK
 
 

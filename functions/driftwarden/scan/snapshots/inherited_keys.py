@@ -17,7 +17,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
 from driftwarden.scan.snapshots.document import InheritedKey, ResourceSnapshot, StackSnapshot
 from driftwarden.scan.snapshots.secret_hashes import SecretHashes
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 
 
 def inherit_key(
@@ -28,7 +28,7 @@ def inherit_key(
     key_id = resource.key_id
     key = source.inherited_keys.get(key_id)
     if key is None and source.encrypted_key:
-        key_id = digest_value(source.encrypted_key)
+        key_id = hash_value(source.encrypted_key)
         key = InheritedKey(
             stack=stack.qualified_name, encrypted_key=source.encrypted_key, secrets=source.secrets
         )

@@ -27,14 +27,14 @@ _MAX_ATTEMPTS: Final = 5
 
 
 class IndexedStack(LenientModel):
-    """The digests of the resources that a stack has or recently had, separated by spaces."""
+    """The hashes of the resources that a stack has or recently had, separated by spaces."""
 
     updated_at: Timestamp
     resources: str
 
-    def remove(self, digests: Collection[str]) -> Self:
+    def remove(self, hashes: Collection[str]) -> Self:
         """Return the entry without some resources."""
-        kept = [digest for digest in self.resources.split() if digest not in digests]
+        kept = [resource_hash for resource_hash in self.resources.split() if resource_hash not in hashes]
         return self.model_copy(update={"resources": " ".join(kept)})
 
 
@@ -58,18 +58,18 @@ class MoveIndex:
         self._stored: StoredMoveIndex | None = None
         self._etag: str | None = None
 
-    def list_other_stacks(self, digests: Collection[str]) -> list[StackId]:
+    def list_other_stacks(self, hashes: Collection[str]) -> list[StackId]:
         """List the other stacks that have or had one of these resources."""
         stacks = []
         for name, entry in self._load().stacks.items():
-            if name != self._stack.qualified_name and not set(entry.resources.split()).isdisjoint(digests):
+            if name != self._stack.qualified_name and not set(entry.resources.split()).isdisjoint(hashes):
                 ref = StackRef.from_qualified_name(name, self._stack.region)
                 stacks.append(StackId.from_ref(ref, self._stack.account))
         return stacks
 
-    def register(self, digests: Collection[str], received: Collection[str], now: str) -> None:
+    def register(self, hashes: Collection[str], received: Collection[str], now: str) -> None:
         """Replace the stack's entry, and remove its `received` resources from the other entries."""
-        entry = IndexedStack(updated_at=now, resources=" ".join(sorted(digests)))
+        entry = IndexedStack(updated_at=now, resources=" ".join(sorted(hashes)))
         for _ in range(_MAX_ATTEMPTS):
             stored = self._load()
             stacks = {

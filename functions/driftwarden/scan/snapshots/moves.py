@@ -41,7 +41,7 @@ from driftwarden.scan.snapshots.document import (
 from driftwarden.scan.snapshots.failed_stacks import get_last_deployed
 from driftwarden.scan.snapshots.inherited_keys import inherit_key, list_used_keys
 from driftwarden.scan.snapshots.move_index import RENEWAL_INTERVAL, MoveIndex
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 
 log = logging.getLogger(__name__)
 
@@ -116,14 +116,14 @@ class MoveTracker:
     ) -> dict[str, FindingEnd]:
         """Return the `ends` by key, without those of the open findings that another stack will take."""
         reviewed = dict(ends)
-        for digest, entry in self._departed.items():
+        for resource_hash, entry in self._departed.items():
             own = [
                 item for item in findings if item.is_open and item.key in ends and _belongs_to(item, entry)
             ]
             if not own:
                 continue
-            for stack in self._list_declaring_stacks(own[0].type, digest)[:1]:
-                is_awaited = self._may_take_over(stack, digest, entry, list_fleet_stacks)
+            for stack in self._list_declaring_stacks(own[0].type, resource_hash)[:1]:
+                is_awaited = self._may_take_over(stack, resource_hash, entry, list_fleet_stacks)
                 for finding in own:
                     del reviewed[finding.key]
                     if not is_awaited:
@@ -133,7 +133,7 @@ class MoveTracker:
     def record_departures(self, snapshot: StackSnapshot) -> StackSnapshot:
         """Return the next snapshot with what another stack needs to take over a resource."""
         update = {"resource_ids": self._resource_ids, "departed": self._departed, "indexed_at": ""}
-        is_unchanged = _list_digests(snapshot.model_copy(update=update)) == _list_digests(self._loaded)
+        is_unchanged = _list_hashes(snapshot.model_copy(update=update)) == _list_hashes(self._loaded)
         indexed_at = self._loaded.indexed_at
         if is_unchanged and indexed_at and not has_elapsed(indexed_at, self._now, RENEWAL_INTERVAL):
             update["indexed_at"] = indexed_at
@@ -151,7 +151,7 @@ class MoveTracker:
         if snapshot.indexed_at:
             return snapshot
         try:
-            self._index.register(_list_digests(snapshot), self._received, self._now)
+            self._index.register(_list_hashes(snapshot), self._received, self._now)
         except PublishError as error:
             log.warning("The next scan adds the stack's resources to the index of moves: %s", error)
             return snapshot
@@ -159,23 +159,23 @@ class MoveTracker:
 
     @cached_property
     def _resource_ids(self) -> dict[str, str]:
-        """The digest of each resource. One that cannot be identified in this scan keeps its earlier one."""
-        digests = {}
+        """The hash of each resource. One that cannot be identified in this scan keeps its earlier one."""
+        hashes = {}
         if self._state.unreadable:
-            digests = dict(self._loaded.resource_ids)
+            hashes = dict(self._loaded.resource_ids)
         for name, record in self._state.records.items():
-            if digest := self._digest(record) or self._loaded.resource_ids.get(name):
-                digests[name] = digest
-        return digests
+            if resource_hash := self._hash(record) or self._loaded.resource_ids.get(name):
+                hashes[name] = resource_hash
+        return hashes
 
     @cached_property
     def _departed(self) -> dict[str, DepartedResource]:
-        """The resources that have left the stack, by digest. The most recent ones come first."""
+        """The resources that have left the stack, by hash. The most recent ones come first."""
         current = set(self._resource_ids.values())
         kept = [
-            (digest, entry)
-            for digest, entry in _list_entries(self._loaded, self._now).items()
-            if digest not in current and not has_elapsed(entry.left_at, self._now, _DEPARTED_RETENTION)
+            (resource_hash, entry)
+            for resource_hash, entry in _list_entries(self._loaded, self._now).items()
+            if resource_hash not in current and not has_elapsed(entry.left_at, self._now, _DEPARTED_RETENTION)
         ]
         kept.sort(key=lambda item: item[1].left_at, reverse=True)
         return dict(kept[:_MAX_DEPARTED])
@@ -186,27 +186,30 @@ class MoveTracker:
             return {}
         arrivals: dict[str, _Arrival] = {}
         for stack in self._index.list_other_stacks(new):
-            for digest, arrival in self._iter_arrivals(stack, new):
+            for resource_hash, arrival in self._iter_arrivals(stack, new):
                 # After several moves, the stack that had it last has its current values.
-                if digest not in arrivals or arrivals[digest].entry.left_at < arrival.entry.left_at:
-                    arrivals[digest] = arrival
+                if (
+                    resource_hash not in arrivals
+                    or arrivals[resource_hash].entry.left_at < arrival.entry.left_at
+                ):
+                    arrivals[resource_hash] = arrival
         return arrivals
 
     def _list_new_resources(self) -> dict[str, ResourceState]:
-        """List the resources that are new to the stack and may have existed before, by digest."""
-        known_digests = set(self._loaded.resource_ids.values())
+        """List the resources that are new to the stack and may have existed before, by hash."""
+        known_hashes = set(self._loaded.resource_ids.values())
         known_identities = {
             item.deployment.identity for item in self._loaded.resources.values() if item.deployment
         }
         new = {}
         for name, record in self._state.records.items():
-            digest = self._resource_ids.get(name)
+            resource_hash = self._resource_ids.get(name)
             # A created resource can reuse the name of a deleted one. cdkd does not record an import.
             was_created = bool(self._state.origin.stack_arn) and not record.may_be_imported
-            if not digest or was_created or digest in known_digests:
+            if not resource_hash or was_created or resource_hash in known_hashes:
                 continue
             if identify_resource(record, self._state.origin) not in known_identities:
-                new[digest] = record
+                new[resource_hash] = record
         return new
 
     def _iter_arrivals(
@@ -215,15 +218,15 @@ class MoveTracker:
         source = parse_snapshot(self._bucket.get_body(build_snapshot_key(stack)))
         if source is None:
             return
-        for digest, entry in _list_entries(source, self._now).items():
-            record = new.get(digest)
+        for resource_hash, entry in _list_entries(source, self._now).items():
+            record = new.get(resource_hash)
             # Two stacks can declare the same resource, such as a setting of the account.
-            if record is None or stack in self._list_declaring_stacks(record.resource_type, digest):
+            if record is None or stack in self._list_declaring_stacks(record.resource_type, resource_hash):
                 continue
             versions = self._list_versions(record)
             if ABSENT not in versions:  # Otherwise this stack has created it.
                 yield (
-                    digest,
+                    resource_hash,
                     _Arrival(
                         record=record,
                         stack=stack,
@@ -285,24 +288,24 @@ class MoveTracker:
     def _may_take_over(
         self,
         stack: StackId,
-        digest: str,
+        resource_hash: str,
         entry: DepartedResource,
         list_fleet_stacks: Callable[[], Collection[StackId]],
     ) -> bool:
         """Return whether a scanner with access to this stack's objects has yet to see the moved resource."""
         if has_elapsed(entry.left_at, self._now, _MAX_WAIT) or stack in self._index.list_other_stacks(
-            [digest]
+            [resource_hash]
         ):
             return False
         return stack in list_fleet_stacks() or load_history(self._bucket, stack).etag is not None
 
-    def _list_declaring_stacks(self, resource_type: str, digest: str) -> list[StackId]:
+    def _list_declaring_stacks(self, resource_type: str, resource_hash: str) -> list[StackId]:
         """List the other stacks whose deployed state has a resource now."""
         others = self._state.other_stacks.find_by_type(resource_type)
-        refs = [other.stack for other in others if self._digest(other) == digest]
+        refs = [other.stack for other in others if self._hash(other) == resource_hash]
         return [StackId.from_ref(ref, self._stack.account) for ref in refs]
 
-    def _digest(self, record: ResourceState) -> str:
+    def _hash(self, record: ResourceState) -> str:
         """Return what identifies a resource in any stack, or "" if that is unknown or a secret.
 
         Some ids are unique only with a property, such as the name of an inline policy with its `Roles`.
@@ -317,21 +320,21 @@ class MoveTracker:
         ]
         if self._scanner.resolver.redactor.redact(parts) != parts:
             return ""
-        return digest_value(parts)
+        return hash_value(parts)
 
 
 def _list_entries(snapshot: StackSnapshot, now: str) -> dict[str, DepartedResource]:
-    """Return a snapshot's departed resources by digest, and its others as if they left `now`."""
+    """Return a snapshot's departed resources by hash, and its others as if they left `now`."""
     entries = dict(snapshot.departed)
-    for name, digest in snapshot.resource_ids.items():
+    for name, resource_hash in snapshot.resource_ids.items():
         if name in snapshot.resources:
-            entries[digest] = DepartedResource(
+            entries[resource_hash] = DepartedResource(
                 logical_id=name, left_at=now, snapshot=snapshot.resources[name]
             )
     return entries
 
 
-def _list_digests(snapshot: StackSnapshot) -> set[str]:
+def _list_hashes(snapshot: StackSnapshot) -> set[str]:
     return {*snapshot.resource_ids.values(), *snapshot.departed}
 
 

@@ -43,21 +43,24 @@ class NewReadAdopter:
     findings: OpenFindingChecker
 
     def reject_critical(self, result: ResourceScanResult, expected: ExpectedValues) -> ExpectedValues:
-        """Expect a new watched field to be empty if its value is critical. The capture adopts all others."""
+        """Expect a new watched field to be empty if its value is critical. The snapshot adopts all others."""
         earlier = expected.snapshot.deployment
         if not (earlier and result.watched):
             return expected
 
-        observed = dict(expected.deployment.observed or {})
+        undeclared_values = dict(expected.deployment.undeclared_values or {})
         for name, value in result.watched.values.items():
             empty = result.watched.fields[name].empty
-            if name in (earlier.observed or {}) or empty is ABSENT or value in (empty, UNKNOWN):
+            if name in (earlier.undeclared_values or {}) or empty is ABSENT or value in (empty, UNKNOWN):
                 continue
             if self.rater.is_critical(result, Difference(path=(name,), expected=empty, live=value)):
-                observed[name] = empty
-        if observed == (expected.deployment.observed or {}):
+                undeclared_values[name] = empty
+        if undeclared_values == (expected.deployment.undeclared_values or {}):
             return expected
-        return replace(expected, deployment=expected.deployment.model_copy(update={"observed": observed}))
+        return replace(
+            expected,
+            deployment=expected.deployment.model_copy(update={"undeclared_values": undeclared_values}),
+        )
 
     def adopt(
         self, compared: ComparedRead, expected: ExpectedValues, now: str

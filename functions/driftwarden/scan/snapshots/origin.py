@@ -91,7 +91,7 @@ class Origin(NamedTuple):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Change:
+class ChangedValue:
     """A live value that is not the expected one.
 
     Attributes:
@@ -103,7 +103,7 @@ class Change:
     is_critical: Callable[[], bool] = lambda: False
 
 
-def find_origin(change: Change, evidence: DeployEvidence) -> Origin:
+def find_origin(change: ChangedValue, evidence: DeployEvidence) -> Origin:
     """Return where a changed value comes from."""
     reason = evidence.description
     if evidence.strength is Strength.PROOF:
@@ -143,7 +143,7 @@ class OriginFinder:
         def is_critical() -> bool:
             return any(self._rater.is_critical(result, item) for item in differences)
 
-        origin = find_origin(Change(is_reported=is_reported, is_critical=is_critical), evidence)
+        origin = find_origin(ChangedValue(is_reported=is_reported, is_critical=is_critical), evidence)
         if evidence is not DeployEvidence.NONE:
             self.origins |= {result.mask_path(item): origin for item in differences}
         return origin

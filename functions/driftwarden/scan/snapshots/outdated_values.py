@@ -19,13 +19,13 @@ from driftwarden.scan.snapshots.correct_values import (
     NONE_CORRECT,
     build_attachments_key,
     build_property_key,
-    digest_unordered,
     get_nonempty_values,
+    hash_unordered,
 )
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.scan.snapshots.document import ResourceSnapshot
-from driftwarden.scan.snapshots.origin import Change, DeployEvidence, find_origin
-from driftwarden.secrets.digests import digest_declaration
+from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, find_origin
+from driftwarden.secrets.declaration_hashes import hash_declaration
 from driftwarden.secrets.redact import Redactor
 
 _REASON: Final = "a deploy is running, and the last scan before it found this value correct"
@@ -40,7 +40,7 @@ def mark_outdated_values(
         if item.suppression:
             continue
         evidence = find_earlier_value(item, result, stored, state)
-        if find_origin(Change(), evidence).is_deploy:
+        if find_origin(ChangedValue(), evidence).is_deploy:
             paths.append(item.path)
     return replace(result, resource=replace(result.resource, outdated_paths=tuple(paths)))
 
@@ -63,12 +63,12 @@ def find_earlier_value(
     if before.deployed_at and record.resolved_at:
         is_updated = record.resolved_at > datetime.fromisoformat(before.deployed_at)
     name = item.path[:1]
-    if is_updated and digest_declaration(record, name) != before.declarations.get(str(name[0]), ""):
+    if is_updated and hash_declaration(record, name) != before.declarations.get(str(name[0]), ""):
         return DeployEvidence.NONE
     return DeployEvidence.CORRECT_BEFORE
 
 
-def has_digest(stored: ResourceSnapshot, name: str) -> bool:
+def has_correct_hash(stored: ResourceSnapshot, name: str) -> bool:
     """Return whether the snapshot has a property's correct value, or that it was unset."""
     return (
         stored.correct_values is not None
@@ -101,14 +101,14 @@ def omit_outdated_values(report: StackReport, redactor: Redactor) -> StackReport
 def was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[str, str]) -> bool:
     """Return whether the snapshot records a difference's live value, or its absence, as correct."""
     name = str(item.path[0])
-    digests = correct.get(build_property_key(name))
+    hashes = correct.get(build_property_key(name))
     attached = correct.get(build_attachments_key(name), "")
     if item.kind is Kind.ADDITION:
         addition = result.get_addition(item.path)
-        return addition is not None and digest_unordered(addition.listed) in attached
+        return addition is not None and hash_unordered(addition.listed) in attached
     if (value := get_nonempty_values(result).get(name, ABSENT)) is ABSENT:
-        return digests is None  # Without an entry, the property was unset then too.
+        return hashes is None  # Without an entry, the property was unset then too.
     parts = [value]
     if item.parent:
         parts.append(item.live)
-    return any(digest_unordered(part) in f"{digests} {attached}" for part in parts)
+    return any(hash_unordered(part) in f"{hashes} {attached}" for part in parts)

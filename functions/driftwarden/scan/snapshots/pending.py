@@ -28,14 +28,14 @@ from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.pending import apply_pending_values
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.capture import is_captured_by_scanner, read_capture
 from driftwarden.scan.snapshots.correct_values import sort_lists
 from driftwarden.scan.snapshots.deployments import describe_deployment
 from driftwarden.scan.snapshots.document import ResourceSnapshot
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
-from driftwarden.scan.snapshots.outdated_values import has_digest, was_correct
+from driftwarden.scan.snapshots.outdated_values import has_correct_hash, was_correct
 from driftwarden.scan.snapshots.template_change import TemplateChange
-from driftwarden.secrets.digests import digest_value
+from driftwarden.scan.snapshots.undeclared_values import is_outside_capture, read_undeclared_values
+from driftwarden.secrets.declaration_hashes import hash_value
 
 
 def is_stabilizing(result: ResourceScanResult, scanner: ResourceScanner) -> bool:
@@ -113,7 +113,7 @@ class PendingDeploy:
         if overlaps(item.path, self.open_paths):
             return DeployEvidence.NONE
         name = str(item.path[0])
-        if self.stored is None or not has_digest(self.stored, name) or self._was_correct(result, item):
+        if self.stored is None or not has_correct_hash(self.stored, name) or self._was_correct(result, item):
             return DeployEvidence.EXPECTED_IS_PENDING
         # One deploy can have applied the live value, before another one scheduled the pending value.
         if self._may_be_deployed(result, name):
@@ -154,17 +154,21 @@ class PendingDeploy:
         if deployment is None:
             return snapshot
 
-        observed = deployment.observed
+        undeclared_values = deployment.undeclared_values
         absorbed_paths = deployment.absorbed_paths
-        if is_captured_by_scanner(record, path):
-            undeclared = read_capture(result, record).get(name, ABSENT)
-            observed = replace_value(observed, path, self.encoder.encode_value(path, undeclared))
+        if is_outside_capture(record, path):
+            undeclared = read_undeclared_values(result, record).get(name, ABSENT)
+            undeclared_values = replace_value(
+                undeclared_values, path, self.encoder.encode_value(path, undeclared)
+            )
         elif name not in record.properties:  # cdkd's capture has the earlier value, so override it.
-            observed = replace_value(observed, path, self.encoder.encode_value(path, live))
+            undeclared_values = replace_value(undeclared_values, path, self.encoder.encode_value(path, live))
             absorbed_paths = tuple(dict.fromkeys((*absorbed_paths, path)))
-        deployment = deployment.model_copy(update={"observed": observed, "absorbed_paths": absorbed_paths})
+        deployment = deployment.model_copy(
+            update={"undeclared_values": undeclared_values, "absorbed_paths": absorbed_paths}
+        )
         # Without its hash, a hidden value is recorded again.
-        unresolved = {key: item for key, item in snapshot.unresolved.items() if key != digest_value(path)}
+        unresolved = {key: item for key, item in snapshot.unresolved.items() if key != hash_value(path)}
         return snapshot.model_copy(update={"deployment": deployment, "unresolved": unresolved})
 
     def _is_live(self, result: ResourceScanResult, name: str, encoded: Any) -> bool:

@@ -1,10 +1,4 @@
-"""Adds to a resource's result the changes that only its snapshot from earlier scans can show.
-
-Terms:
-    capture: The undeclared values that the resource had after its last deploy (`deployment.observed`).
-    absorbed: An edit that was live during a deploy, so that cdkd recorded it as an expected value.
-    hidden value: A declared value that we cannot resolve, such as a NoEcho parameter. Its hash is compared.
-"""
+"""Adds to a resource's result the changes that only its snapshot from earlier scans can show."""
 
 from __future__ import annotations
 
@@ -20,7 +14,6 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.absorbed import mark_absorbed
 from driftwarden.scan.snapshots.acceptances import list_acceptances
-from driftwarden.scan.snapshots.capture_comparison import CaptureComparison
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ForeignPolicySnapshot, UnresolvedSnapshot
 from driftwarden.scan.snapshots.expected_values import ExpectedValues
 from driftwarden.scan.snapshots.hidden_changes import HiddenChanges, excuse_unavailable, find_hidden_changes
@@ -28,6 +21,7 @@ from driftwarden.scan.snapshots.hidden_hashes import HashChecker
 from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.undeclared_comparison import UndeclaredComparison
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -40,7 +34,7 @@ class ComparedRead:
     """
 
     result: ResourceScanResult
-    capture: CaptureComparison
+    undeclared: UndeclaredComparison
     unresolved: dict[str, UnresolvedSnapshot]
     foreign_policies: dict[str, ForeignPolicySnapshot]
 
@@ -61,9 +55,9 @@ class ReadComparison:
         self._scanner = scanner
         self._findings = findings
         self._origins = origins
-        captured = expected.deployment.observed or {}
-        self._capture = CaptureComparison(
-            captured,
+        stored = expected.deployment.undeclared_values or {}
+        self._undeclared = UndeclaredComparison(
+            stored,
             expected.record,
             result,
             expected.encoder,
@@ -79,7 +73,7 @@ class ReadComparison:
         if result.used_prefetch:
             acceptances = list_acceptances(self._scanner.state, result)
             has_acceptance = any(item.id not in deployment.ended_acceptances for item in acceptances)
-            if has_acceptance or any(self._capture.iter_changes()):
+            if has_acceptance or any(self._undeclared.iter_changes()):
                 return True
         # AWS may have introduced a differing field after the capture. A rescan knows the capture's date.
         has_older_schema = deployment.schema_date < get_schema_date()
@@ -88,7 +82,7 @@ class ReadComparison:
         return self._expected.is_corrected
 
     def compare(self, earlier: DeploymentSnapshot | None, now: str, *, saves_snapshots: bool) -> ComparedRead:
-        """Compare the hidden values, the capture, and the policies of other stacks.
+        """Compare the hidden values, the undeclared values, and the policies of other stacks.
 
         Args:
             earlier: The deployment as the last scan stored it, if any.
@@ -106,13 +100,13 @@ class ReadComparison:
         )
         hidden = find_hidden_changes(self._result, snapshot.unresolved, checker)
         with_hidden_changes = self._add_hidden_changes(hidden, saves_snapshots=saves_snapshots)
-        with_all_changes = self._add_capture_changes(with_hidden_changes)
+        with_all_changes = self._add_undeclared_changes(with_hidden_changes)
         with_checked_policies, policies = check_hidden_policies(
             with_all_changes, snapshot.foreign_policies, encoder, self._scanner.context, self._origins
         )
         return ComparedRead(
             result=self._add_decisions(with_checked_policies, earlier),
-            capture=self._capture,
+            undeclared=self._undeclared,
             unresolved=hidden.entries,
             foreign_policies=policies,
         )
@@ -124,8 +118,8 @@ class ReadComparison:
             resource = excuse_unavailable(resource, self._expected.encoder.baseline, hidden)
         return replace(result, resource=resource, differences=(*result.differences, *hidden.differences))
 
-    def _add_capture_changes(self, result: ResourceScanResult) -> ResourceScanResult:
-        """Mark absorbed edits, and add the changes since the capture that the scan does not report yet."""
+    def _add_undeclared_changes(self, result: ResourceScanResult) -> ResourceScanResult:
+        """Mark absorbed edits, and add the changes since the snapshot that the scan does not report yet."""
         deployment = self._expected.deployment
         encoder = self._expected.encoder
         since = self._expected.snapshot.captured_at
@@ -138,7 +132,7 @@ class ReadComparison:
 
         changes = tuple(
             replace(item, kind=Kind.UNDECLARED, source=Source.SNAPSHOT, since=since, revertible=False)
-            for item in self._capture.iter_changes()
+            for item in self._undeclared.iter_changes()
             if not self._is_set_by_running_deploy(item, is_reported=overlaps(item.path, open_paths))
         )
         for item in changes:
@@ -161,9 +155,9 @@ class ReadComparison:
     def _add_decisions(
         self, result: ResourceScanResult, earlier: DeploymentSnapshot | None
     ) -> ResourceScanResult:
-        """Add the explanations of how captured values were compared, if the scanner records them."""
-        if not (self._scanner.records_decisions and earlier and earlier.observed):
+        """Add the explanations of how undeclared values were compared, if the scanner records them."""
+        if not (self._scanner.records_decisions and earlier and earlier.undeclared_values):
             return result
-        # After a deployment, the current capture has parts of this read, so only the earlier one is evidence.
-        decisions = self._capture.iter_decisions(earlier.observed)
+        # After a deploy, the current snapshot has parts of this read, so only the earlier one is evidence.
+        decisions = self._undeclared.iter_decisions(earlier.undeclared_values)
         return replace(result, decisions=(*result.decisions, *decisions))

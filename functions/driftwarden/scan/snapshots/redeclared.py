@@ -1,9 +1,7 @@
 """Keeps a finding open when a deploy changes its declaration but leaves its live value.
 
 Suppose that someone edits a timeout, and the next deploy removes the timeout from the template. If AWS keeps
-the edited value, the new capture has it. The finding's digests identify it there, so it is not expected.
-
-A capture is the record of the live values after a deploy. Later scans expect its values.
+the edited value, the next read has it. The finding's hashes identify it there, so it is not expected.
 """
 
 from __future__ import annotations
@@ -27,18 +25,18 @@ def record_open_finding(path: Path, difference: Difference, encoder: ValueEncode
     live = difference.live
     if isinstance(live, list):
         unexpected = [item for item in live if item not in list_or_empty(expected)]
-        digests = tuple(encoder.digest(difference.path, [item]) for item in unexpected)
+        hashes = tuple(encoder.hash_without_secrets(difference.path, [item]) for item in unexpected)
     else:
-        digests = (encoder.digest(difference.path, live),)
+        hashes = (encoder.hash_without_secrets(difference.path, live),)
 
     is_scalar = type(expected) in (str, int, float, bool)
     if not is_scalar or expected != mask_value(difference.path, expected, encoder.baseline, encoder.record):
         expected = None
-    return OpenFinding(path=path, digests=digests, expected=expected)
+    return OpenFinding(path=path, digests=hashes, expected=expected)
 
 
-def exclude_open_finding(finding: OpenFinding, captured: Any, encoder: ValueEncoder) -> Any:
-    """Return the value to expect at an undeclared path: `captured`, without what the finding reported.
+def exclude_open_finding(finding: OpenFinding, after_deploy: Any, encoder: ValueEncoder) -> Any:
+    """Return the value to expect at an undeclared path: `after_deploy`, without what the finding reported.
 
     A list loses the reported elements. Any other reported value is replaced by the first of these that
     applies:
@@ -49,39 +47,48 @@ def exclude_open_finding(finding: OpenFinding, captured: Any, encoder: ValueEnco
     4. The value that the finding expected, or ABSENT if that was not stored.
     """
     path = finding.path
-    if isinstance(captured, list):
-        return [item for item in captured if encoder.digest(path, [item]) not in finding.digests]
+    if isinstance(after_deploy, list):
+        return [
+            item for item in after_deploy if encoder.hash_without_secrets(path, [item]) not in finding.digests
+        ]
     record = encoder.record
     value = get_element(record.resource_type, record.baseline, path)
-    if encoder.digest(path, value) not in finding.digests:
-        return captured
+    if encoder.hash_without_secrets(path, value) not in finding.digests:
+        return after_deploy
 
-    # The capture has the reported value, so find another one to expect.
+    # The read has the reported value, so find another one to expect.
     default = _get_default(record, path)
     prop = get_property(record.resource_type, path)
     parent = get_property(record.resource_type, path[:-1])
-    if default is not ABSENT or prop.is_free_form or has_elements(parent) or isinstance(captured, Mapping):
+    if (
+        default is not ABSENT
+        or prop.is_free_form
+        or has_elements(parent)
+        or isinstance(after_deploy, Mapping)
+    ):
         return default
-    if captured in ("", False):
-        return captured  # Removing the declaration is how a template says "off".
+    if after_deploy in ("", False):
+        return after_deploy  # Removing the declaration is how a template says "off".
     if finding.expected is None:
         return ABSENT
     return finding.expected
 
 
-def restore_open_elements(finding: OpenFinding, captured: Any, earlier: Any, encoder: ValueEncoder) -> Any:
-    """Return the value to expect for a declared list or element: `captured`, with the reported edit undone.
+def restore_open_elements(
+    finding: OpenFinding, after_deploy: Any, earlier: Any, encoder: ValueEncoder
+) -> Any:
+    """Return what to expect of a declared list or element: `after_deploy`, with the reported edit undone.
 
     An edited element becomes `earlier`, its value before the deploy. An edited list loses the reported
     elements and regains the earlier ones.
     """
-    if not isinstance(captured, list):
-        if encoder.digest(finding.path, captured) in finding.digests:
+    if not isinstance(after_deploy, list):
+        if encoder.hash_without_secrets(finding.path, after_deploy) in finding.digests:
             return earlier
-        return captured
-    kept = exclude_open_finding(finding, captured, encoder)
-    if kept == captured:
-        return captured
+        return after_deploy
+    kept = exclude_open_finding(finding, after_deploy, encoder)
+    if kept == after_deploy:
+        return after_deploy
     return kept + [e for e in list_or_empty(earlier) if e not in kept]
 
 

@@ -1,8 +1,8 @@
 """Keeps the side effects of a deploy from being reported as drift.
 
-A side effect is an undeclared value that a deploy changed, such as a Glue job's `MaxCapacity`, which follows
-its number of workers. `SideEffectChecker` searches CloudTrail for other writers. Events arrive late, so a
-side effect is first pending. It is confirmed if a scan after `EVENT_HISTORY_LAG` still finds no other writer.
+An example of a side effect is a Glue job's `MaxCapacity`, which follows its number of workers.
+`SideEffectChecker` searches CloudTrail for other writers. Events arrive late, so a side effect is first
+pending. It is confirmed if a scan after `EVENT_HISTORY_LAG` still finds no other writer.
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ class SideEffectChecker:
 
         Args:
             known: The possible side effects that are still as in `stored`.
-            new: Those that only the capture shows, and that appeared across the last deployment.
+            new: Those that only the snapshot shows, and that appeared across the last deployment.
             stored: What an earlier scan found.
             encoder: The resource's encoder.
         """

@@ -1,6 +1,6 @@
 """The scanner's use of a stack's snapshot: load it, compare with it, and save the next one.
 
-If neither the snapshot nor its backup is usable, the values are captured again under a new id.
+If neither the snapshot nor its backup is usable, the values are read again under a new id.
 """
 
 from __future__ import annotations

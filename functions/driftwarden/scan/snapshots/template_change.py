@@ -1,4 +1,4 @@
-"""Tells which of a resource's values a deploy can have changed, from digests of its old and new template.
+"""Tells which of a resource's values a deploy can have changed, from hashes of its old and new template.
 
 Some properties have parts that a deploy can change alone. For example, a new value of the environment
 variable A explains nothing about the variable B.
@@ -25,7 +25,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import CREATION_MARKER
 from driftwarden.scan.snapshots.document import DeploymentSnapshot
 from driftwarden.secrets.aliases import get_aliases
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 
 
 class TemplateChange:
@@ -55,35 +55,35 @@ class TemplateChange:
         )
 
         self._resource_type = resource_type
-        self._removed_digests: dict[Path, str] = {
+        self._removed_hashes: dict[Path, str] = {
             (name,): old.declarations[name] for name in no_longer_declared
         }
         self._old_fields = old.declared_fields
         self._new_fields = new.declared_fields
 
-        # `parts` is keyed by the digest of a path.
+        # `parts` is keyed by the hash of a path.
         self._parts = new.parts
         self._changed_parts = _find_changed_keys(old.parts, new.parts)
         whole = derived.union(spec.reset_whole)
         self._partly_changed_properties = {
-            name for name in redeclared - whole if digest_value([name]) in new.parts
+            name for name in redeclared - whole if hash_value([name]) in new.parts
         }
 
-    def restore_unchanged_parts(self, path: Path, earlier: Any, captured: Any) -> Any:
-        """Return the value `captured` after the deploy, with `earlier` where the declaration is the same.
+    def restore_unchanged_parts(self, path: Path, earlier: Any, after_deploy: Any) -> Any:
+        """Return the value `after_deploy`, with `earlier` where the declaration is the same.
 
         Removals are trusted, because a deploy can overwrite the whole property.
         """
-        if captured is ABSENT or not self._is_part_unchanged(path):
-            return captured
-        if digest_value(path) not in self._parts:
+        if after_deploy is ABSENT or not self._is_part_unchanged(path):
+            return after_deploy
+        if hash_value(path) not in self._parts:
             return earlier  # The path is inside an unchanged part.
 
         # The path has parts of its own. In a keyed list, restore each element whose declaration is the same.
         before = index_entries(earlier)
-        after = index_entries(captured)
-        if not (isinstance(captured, list) and after):
-            return captured
+        after = index_entries(after_deploy)
+        if not (isinstance(after_deploy, list) and after):
+            return after_deploy
         elements = dict(after)
         for key in after:
             if key in before and self._is_part_unchanged((*path, key)):
@@ -95,9 +95,9 @@ class TemplateChange:
 
         Without it, a property whose default AWS chooses, such as `PubliclyAccessible`, could take any value.
         """
-        digest = self._removed_digests.get(path)
+        value_hash = self._removed_hashes.get(path)
         for value in (True, False):
-            if digest in (digest_value(value), digest_value(str(value).lower())):
+            if value_hash in (hash_value(value), hash_value(str(value).lower())):
                 return value
         return ABSENT
 
@@ -121,7 +121,7 @@ class TemplateChange:
 
     def _is_newly_omitted(self, prop: PropertyContext) -> bool:
         path = prop.schema_path
-        keys = [digest_value(path[: depth + 1]) for depth in range(len(path))]
+        keys = [hash_value(path[: depth + 1]) for depth in range(len(path))]
         own = keys[-1]
         if self._new_fields.get(own, 0) < self._old_fields.get(own, 0):
             return True
@@ -129,14 +129,14 @@ class TemplateChange:
 
     def _is_part_unchanged(self, path: Path) -> bool:
         """Return whether a path is in a changed property, but in none of the parts that changed."""
-        prefixes = (digest_value(path[: depth + 1]) for depth in range(len(path)))
+        prefixes = (hash_value(path[: depth + 1]) for depth in range(len(path)))
         return path[0] in self._partly_changed_properties and self._changed_parts.isdisjoint(prefixes)
 
 
 def count_declared_fields(record: ResourceState) -> dict[str, int]:
-    """Return how often a template sets each field, by the digest of a schema path such as `Rules.*.Id`."""
+    """Return how often a template sets each field, by the hash of a schema path such as `Rules.*.Id`."""
     fields = _iter_fields(get_root_context(record.resource_type), record.properties)
-    return dict(Counter(digest_value(prop.schema_path) for prop, _ in fields if prop.path))
+    return dict(Counter(hash_value(prop.schema_path) for prop, _ in fields if prop.path))
 
 
 def _iter_fields(prop: PropertyContext, value: Any) -> Iterator[tuple[PropertyContext, Any]]:

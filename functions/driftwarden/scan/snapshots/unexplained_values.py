@@ -1,7 +1,6 @@
 """Finds the values that changed across a deploy, although no change to the template explains them.
 
-A capture has the live values after a deploy. cdkd captures some properties in its state (`record.observed`),
-and the scanner the others. `old.observed` and `new.observed` have the undeclared values of both.
+`old` and `new` have the undeclared values of both cdkd's capture and the scanner's read.
 """
 
 from __future__ import annotations
@@ -19,24 +18,24 @@ from driftwarden.core.property_paths import get_value, iter_differing_paths, ove
 from driftwarden.resources.registry import select_reader
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.capture import is_captured_by_scanner, is_declared
-from driftwarden.scan.snapshots.capture_comparison import CaptureComparison
 from driftwarden.scan.snapshots.document import DeploymentSnapshot
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.template_change import TemplateChange
+from driftwarden.scan.snapshots.undeclared_comparison import UndeclaredComparison
+from driftwarden.scan.snapshots.undeclared_values import is_declared, is_outside_capture
 from driftwarden.secrets import MASK
 
 
 class EarlierValues(NamedTuple):
     """The values from before the deploy that stay expected, by path."""
 
-    in_scanner_capture: dict[Path, Any]
-    in_cdkd_capture: dict[Path, Any]
+    outside_capture: dict[Path, Any]
+    in_capture: dict[Path, Any]
 
 
 @dataclass(frozen=True, kw_only=True)
 class UnexplainedValueFinder:
-    """Compares the captures of the resource `encoder.record` from before and after a deploy."""
+    """Compares the undeclared values of the resource `encoder.record` from before and after a deploy."""
 
     old: DeploymentSnapshot
     new: DeploymentSnapshot
@@ -50,8 +49,8 @@ class UnexplainedValueFinder:
     def find(self, template_paths: Sequence[Path]) -> EarlierValues:
         """Return the values to keep. At `template_paths`, the template already overrides cdkd's capture."""
         differing = self._list_differing()
-        scanner_paths = [path for path in differing if is_captured_by_scanner(self._record, path)]
-        cdkd_paths = [path for path in differing if not is_captured_by_scanner(self._record, path)]
+        scanner_paths = [path for path in differing if is_outside_capture(self._record, path)]
+        cdkd_paths = [path for path in differing if not is_outside_capture(self._record, path)]
         cdkd_paths += self._list_removed()
 
         scanner_values = dict(self._iter_unexplained(scanner_paths))
@@ -65,14 +64,14 @@ class UnexplainedValueFinder:
         return self.encoder.record
 
     def _list_differing(self) -> list[Path]:
-        """List the paths at which the two captures differ."""
-        old = self.old.observed
-        new = self.new.observed
+        """List the paths at which the old and new undeclared values differ."""
+        old = self.old.undeclared_values
+        new = self.new.undeclared_values
         paths = [path for path in iter_differing_paths(old, new, ()) if get_value(old, path) != MASK]
         if self.old.captured_by == self.new.captured_by:
             return paths
 
-        # One capture is cdkd's and the other the scanner's, so their formats and fields can differ. Keep only
+        # One read is cdkd's and the other the scanner's, so their formats and fields can differ. Keep only
         # the paths that both read alike, and those of open findings.
         props = select_reader(self._record).properties
         converted = {name for name, prop in props.items() if prop.convert_uncaptured}
@@ -99,13 +98,13 @@ class UnexplainedValueFinder:
     def _iter_unexplained(self, paths: Iterable[Path]) -> Iterator[tuple[Path, Any]]:
         """Yield the earlier value at each of the `paths` that the deploy did not set."""
         for path in paths:
-            captured = get_value(self.new.observed, path)
+            after_deploy = get_value(self.new.undeclared_values, path)
             expected = self._get_earlier_value(path)
             if path[0] in self.template.changed_properties:
-                deployed = self.template.restore_unchanged_parts(path, expected, captured)
+                deployed = self.template.restore_unchanged_parts(path, expected, after_deploy)
                 if deployed != expected and self._is_adopted(path):
                     expected = deployed
-            if expected != captured:
+            if expected != after_deploy:
                 yield path, expected
 
     def _is_adopted(self, path: Path) -> bool:
@@ -113,10 +112,10 @@ class UnexplainedValueFinder:
         changes = [item for item in self._changes if overlaps(item.path, [path])]
         evidence = DeployEvidence.PROPERTY_CHANGED
         # A deploy that writes this very path can replace the value of an open finding. If it leaves that
-        # value, `DeploymentChange` takes it out of the capture.
+        # value, `DeploymentChange` takes it out of the snapshot.
         is_written = path[0] in self.template.overwritten_properties or is_declared(self._record, path)
         is_reported = self._has_open_finding(path) and not is_written
-        is_implied = all(self.template.implies(item, self._captured) for item in changes)
+        is_implied = all(self.template.implies(item, self._values_after_deploy) for item in changes)
         # A failed update leaves its template, even for a resource that it did not reach.
         if is_implied and not is_reported and self.new.may_be_updated_since(self.old):
             evidence = DeployEvidence.IMPLIED_BY_TEMPLATE
@@ -125,23 +124,23 @@ class UnexplainedValueFinder:
     @cached_property
     def _changes(self) -> list[Difference]:
         """What a scan would report if the deploy explained nothing. Declared values are not among them."""
-        earlier = self.new.observed
+        earlier = self.new.undeclared_values
         for path in self._list_differing():
             earlier = replace_value(earlier, path, self._get_earlier_value(path))
-        record = replace(self._record, observed=None, schema_date=self.old.schema_date)
-        result = replace(self.result, live=self._captured)
+        record = replace(self._record, cdkd_capture=None, schema_date=self.old.schema_date)
+        result = replace(self.result, live=self._values_after_deploy)
         return list(
-            CaptureComparison(earlier or {}, record, result, self.encoder, self.context).iter_changes()
+            UndeclaredComparison(earlier or {}, record, result, self.encoder, self.context).iter_changes()
         )
 
     @cached_property
-    def _captured(self) -> dict[str, Any]:
-        """The real values of the new capture."""
-        return {**(self.result.live or {}), **(self._record.observed or {})}
+    def _values_after_deploy(self) -> dict[str, Any]:
+        """The real values after the deploy: cdkd's capture, and the read for the rest."""
+        return {**(self.result.live or {}), **(self._record.cdkd_capture or {})}
 
     def _get_earlier_value(self, path: Path) -> Any:
-        """Return the value that was expected before the deploy: the old capture's, or else the template's."""
-        value = get_value(self.old.observed, path)
+        """Return the value that was expected before the deploy: the snapshot's, or else the template's."""
+        value = get_value(self.old.undeclared_values, path)
         if value in (ABSENT, MASK):
             value = self.encoder.encode_value(path, get_value(self._record.properties, path))
         if value is ABSENT:
@@ -151,17 +150,17 @@ class UnexplainedValueFinder:
         is_set_by_other_resources = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
         if (
             not is_set_by_other_resources
-            or is_captured_by_scanner(self._record, path)
+            or is_outside_capture(self._record, path)
             or self._has_open_finding(path)
         ):
             return value
 
         # The deploy may have changed or deleted the resource that attached the earlier value, so expect
         # only what is still there.
-        captured = get_value(self.new.observed, path)
-        if isinstance(value, list) and isinstance(captured, list):
-            return [item for item in value if item in captured]
-        return captured
+        after_deploy = get_value(self.new.undeclared_values, path)
+        if isinstance(value, list) and isinstance(after_deploy, list):
+            return [item for item in value if item in after_deploy]
+        return after_deploy
 
     def _drop_equivalent(self, values: Mapping[Path, Any]) -> dict[Path, Any]:
         """Keep the earlier values that differ in meaning from cdkd's new capture."""
@@ -173,7 +172,7 @@ class UnexplainedValueFinder:
             earlier = replace_value(earlier, path, self.encoder.restore(value, get_value(capture, path)))
         # None tells the comparison that a property was unset, so it does not guess whether it is a default.
         earlier = {**dict.fromkeys(capture), **earlier}
-        record = replace(self._record, observed=earlier, schema_date=self.old.schema_date)
+        record = replace(self._record, cdkd_capture=earlier, schema_date=self.old.schema_date)
         result = compare(record, earlier, capture, self.context)
         differing = [change.path for change in (*result.changes, *result.undeclared)]
         return {path: value for path, value in values.items() if overlaps(path, differing)}

@@ -1,7 +1,6 @@
 """The updates of a resource's snapshot. Each function returns a copy.
 
-`deployment.observed` is the snapshot's capture: the undeclared values that later scans expect. A mask in it
-matches any value. The properties in `record.observed` were captured by cdkd, and the others by the scanner.
+A mask in `deployment.undeclared_values` matches any value.
 """
 
 from __future__ import annotations
@@ -17,7 +16,6 @@ from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.capture import is_captured_by_scanner
 from driftwarden.scan.snapshots.deployments import build_stamp, merge_values, select_paths
 from driftwarden.scan.snapshots.document import (
     DeploymentSnapshot,
@@ -27,7 +25,8 @@ from driftwarden.scan.snapshots.document import (
 )
 from driftwarden.scan.snapshots.origin import Origin
 from driftwarden.scan.snapshots.template_change import count_declared_fields
-from driftwarden.secrets.digests import digest_value
+from driftwarden.scan.snapshots.undeclared_values import is_outside_capture
+from driftwarden.secrets.declaration_hashes import hash_value
 from driftwarden.secrets.references import MASK
 
 
@@ -59,8 +58,8 @@ def follow_deploy(
     unresolved = {key: entry.model_copy(update=marks) for key, entry in snapshot.unresolved.items()}
 
     def is_watched(path: Path) -> bool:
-        is_captured = get_element(record.resource_type, new.observed, path) is not ABSENT
-        return is_captured or digest_value(path) in {*unresolved, *snapshot.foreign_policies}
+        is_stored = get_element(record.resource_type, new.undeclared_values, path) is not ABSENT
+        return is_stored or hash_value(path) in {*unresolved, *snapshot.foreign_policies}
 
     origins = tuple(entry for entry in snapshot.origins if is_watched(entry.path))
     return snapshot.model_copy(update={"unresolved": unresolved, "origins": origins})
@@ -87,23 +86,28 @@ def record_origins(
 def forget_values(
     snapshot: ResourceSnapshot, paths: Sequence[Path], record: ResourceState
 ) -> ResourceSnapshot:
-    """Mask what the scanner captured at these paths, so that undoing the edit there is no new finding."""
+    """Mask what the scanner stored at these paths, so that undoing the edit there is no new finding."""
     if not snapshot.deployment:
         return snapshot
-    observed = snapshot.deployment.observed
+    undeclared_values = snapshot.deployment.undeclared_values
     for path in paths:
-        if is_captured_by_scanner(record, path) and isinstance(get_value(observed, path[:-1]), Mapping):
-            observed = replace_value(observed, path, MASK)
-    deployment = snapshot.deployment.model_copy(update={"observed": observed})
+        if is_outside_capture(record, path) and isinstance(get_value(undeclared_values, path[:-1]), Mapping):
+            undeclared_values = replace_value(undeclared_values, path, MASK)
+    deployment = snapshot.deployment.model_copy(update={"undeclared_values": undeclared_values})
     return snapshot.model_copy(update={"deployment": deployment})
 
 
 def record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:
     """Store the check, and its expected hash for a later scan that cannot download the code."""
     deployment = snapshot.deployment
-    if deployment and deployment.observed and check.expected_hash and CODE_HASH in deployment.observed:
-        observed = deployment.observed | {CODE_HASH: check.expected_hash}
-        deployment = deployment.model_copy(update={"observed": observed})
+    if (
+        deployment
+        and deployment.undeclared_values
+        and check.expected_hash
+        and CODE_HASH in deployment.undeclared_values
+    ):
+        undeclared_values = deployment.undeclared_values | {CODE_HASH: check.expected_hash}
+        deployment = deployment.model_copy(update={"undeclared_values": undeclared_values})
     return snapshot.model_copy(update={"code": check, "deployment": deployment})
 
 
@@ -136,17 +140,17 @@ def follow_stack_tags(
 def update_read_formats(
     deployment: DeploymentSnapshot, changed: Sequence[Path], read: Properties, record: ResourceState
 ) -> DeploymentSnapshot:
-    """Capture the properties again that this release reads in another format than the snapshot has.
+    """Store the properties again that this release reads in another format than the snapshot has.
 
     A reader gets a new format number when its output changes. Otherwise an upgrade would look like an edit.
 
     Args:
         deployment: The stored deployment.
         changed: The paths of known changes. They keep their stored values.
-        read: The scanner's part of a new capture, in the stored form.
+        read: The result of `read_undeclared_values`, in the stored form.
         record: The resource's state.
     """
-    stored = deployment.observed or {}
+    stored = deployment.undeclared_values or {}
     formats = get_read_formats(record)
     retaken = {name for name, _ in formats.items() ^ deployment.read_formats.items()}
     # "*" is the format of all properties. It does not cover other values, such as `CodeSha256`.
@@ -154,9 +158,9 @@ def update_read_formats(
         retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
 
     new_values = {name: value for name, value in read.items() if name in retaken}
-    kept_paths = [(name,) for name in stored if name not in retaken or name in (record.observed or ())]
-    observed = merge_values(new_values, select_paths(stored, [*changed, *kept_paths]))
+    kept_paths = [(name,) for name in stored if name not in retaken or name in (record.cdkd_capture or ())]
+    undeclared_values = merge_values(new_values, select_paths(stored, [*changed, *kept_paths]))
     # Restore these exactly, because the merge would adopt a field that an edit added.
     for path in (*deployment.absorbed_paths, *changed):
-        observed = replace_value(observed, path, get_value(stored, path))
-    return deployment.model_copy(update={"observed": observed, "read_formats": formats})
+        undeclared_values = replace_value(undeclared_values, path, get_value(stored, path))
+    return deployment.model_copy(update={"undeclared_values": undeclared_values, "read_formats": formats})

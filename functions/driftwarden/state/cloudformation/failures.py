@@ -16,7 +16,7 @@ from driftwarden.core.errors import StateError
 from driftwarden.core.model import FailedOperation, RecordedVersion, ResourceState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.contents import StackContents
 from driftwarden.state.cloudformation.description import StackDescription, is_stable_status
@@ -78,7 +78,7 @@ class FailedStackLoader:
             # The stack has the new template, so even a resource that was not reached can differ from it.
             uncertain = frozenset(self._summaries)
         return FailedOperation(
-            revision=self._digest_operation(),
+            revision=self._hash_operation(),
             is_update=self._stack.has_failed_update,
             reached=reached,
             uncertain=uncertain,
@@ -88,11 +88,11 @@ class FailedStackLoader:
             load_versions=cache(self._load_versions),
         )
 
-    def _digest_operation(self) -> str:
+    def _hash_operation(self) -> str:
         """A repeated deletion or rollback keeps the stack's revision, but gives its resources new times."""
         summaries = self._contents.list_resources()
         times = {name: str(summary.get("LastUpdatedTimestamp")) for name, summary in summaries.items()}
-        return digest_value([self._stack.revision, times])
+        return hash_value([self._stack.revision, times])
 
     def _select(self, predicate: Callable[[Item], bool]) -> frozenset[str]:
         return frozenset(name for name, summary in self._summaries.items() if predicate(summary))

@@ -24,7 +24,7 @@ from driftwarden.fleet.deployment import (
     ScanTarget,
     StackScanTarget,
 )
-from driftwarden.fleet.region_search import CloudFormationStack
+from driftwarden.fleet.region_search import DescribedStack
 from scripts.demo.walkthrough import format_message
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke
 from tests.support.memory.commands import list_rows
@@ -55,7 +55,7 @@ def deploy(monkeypatch: pytest.MonkeyPatch, target: ScanTarget) -> None:
     outputs = {"ReportsBucket": "reports", type(target).__name__: target.model_dump_json()}
     outputs[ALERTS_OUTPUT] = f"arn:aws:sns:us-east-1:{ACCOUNT}:alerts"
     outputs[CHAT_OUTPUT] = f"arn:aws:sns:us-east-1:{ACCOUNT}:chat"
-    main = CloudFormationStack(name="Driftwarden", status="CREATE_COMPLETE", description="", outputs=outputs)
+    main = DescribedStack(name="Driftwarden", status="CREATE_COMPLETE", description="", outputs=outputs)
     monkeypatch.delenv("DRIFTWARDEN_REPORTS_BUCKET")
     monkeypatch.setattr("driftwarden.cli.commands.explain.run.explain_stack", _explain_without_bucket)
     monkeypatch.setattr(

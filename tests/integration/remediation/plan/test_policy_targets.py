@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.rules.rule_file import parse_rules
-from driftwarden.keep.eligibility import Candidate, check_candidate
+from driftwarden.keep.eligibility import KeepCandidate, check_candidate
 from driftwarden.keep.refusal import Refusal
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.iam_documents import TRUST
@@ -147,7 +147,7 @@ class TestSharedPolicy:
     def test_one_edited_copy_is_not_kept_in_the_template(self) -> None:
         self.put("web", self.WIDER)
         (result,) = self.sandbox.scan_in_detail().results
-        candidate = Candidate(
+        candidate = KeepCandidate(
             result=result,
             difference=result.differences[0],
             finding=result.findings[0],

@@ -150,7 +150,7 @@ def test_instance_type_change_is_refused(sandbox: Sandbox) -> None:
     ]
 
 
-def test_protection_is_reverted_without_observed_properties(sandbox: Sandbox) -> None:
+def test_protection_is_reverted_without_captured_properties(sandbox: Sandbox) -> None:
     cluster = _start_cluster(sandbox)
     group = {"InstanceType": "m5.xlarge", "InstanceCount": 1}
     instances = {"MasterInstanceGroup": group, "HadoopVersion": "3.3.6", "TerminationProtected": True}

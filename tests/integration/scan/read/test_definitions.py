@@ -22,7 +22,7 @@ from driftwarden.core.property_paths import replace_value
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import scan_stacks
-from driftwarden.state.acceptances import digest_scope
+from driftwarden.state.acceptances import hash_scope
 from tests.support.cloudformation.account import CLIENTS, CUSTOM, REGION, STUBS, UNKNOWN_VALUE, Account
 from tests.support.cloudformation.api_gateway import (
     AUTHORIZER,
@@ -425,7 +425,7 @@ def test_acceptance_of_a_method_leaves_the_cdkd_state_alone(
 def test_acceptance_ends_when_the_definition_changes() -> None:
     record = ResourceState(logical_id="It", resource_type=HTTP, physical_id="api", properties={})
     first, second = (replace(record, properties={"Body": {"openapi": version}}) for version in "12")
-    assert digest_scope(first, ("Tags", "owner")) != digest_scope(second, ("Tags", "owner"))
+    assert hash_scope(first, ("Tags", "owner")) != hash_scope(second, ("Tags", "owner"))
 
 
 def test_predeploy_compares_the_new_definition(

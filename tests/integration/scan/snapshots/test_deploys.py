@@ -266,7 +266,7 @@ def test_edit_is_found_when_the_referenced_secret_is_deleted(
     assert "battery" not in "".join(map(harness.body, harness.stored()))
 
 
-def test_history_digests_do_not_depend_on_a_short_password(harness: ScannerHarness, queue: ShopStack) -> None:
+def test_history_hashes_do_not_depend_on_a_short_password(harness: ScannerHarness, queue: ShopStack) -> None:
     harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"password": "other"})
     expectations = []
     for password in ("abc12", "abc13"):

@@ -1,4 +1,4 @@
-"""A series of ordinary deployments sends no alert, although each changes values that were captured."""
+"""A series of ordinary deployments sends no alert, although each changes values that were stored."""
 
 from __future__ import annotations
 
@@ -270,7 +270,7 @@ def test_twenty_updates_send_no_alert(
             app = replace_value(app, tuple(path.split(".")), value)
         provisioner.deploy(app)
         assert run_scanner() == [], update
-    # The scanner is still watching: this value is known only from the capture.
+    # The scanner is still watching: this value is known only from the snapshot.
     properties = account.open_source().load(SHOP).records["Worker"].properties
     provisioner.put_function("worker", {**properties, "EphemeralStorage": {"Size": 2048}}, properties)
     assert (len(updates), [alert["kind"] for alert in run_scanner()]) == (20, ["drift"])

@@ -127,8 +127,8 @@ def test_inline_policy_that_is_being_removed_alerts_only_on_another_role(
     assert list_critical(run_scanner()) == ["Policies.admin"]
 
 
-def test_secret_gets_no_digest(account: Account, run_scanner: Scanner) -> None:
-    def read_digests(password: str) -> Any:
+def test_secret_gets_no_hash(account: Account, run_scanner: Scanner) -> None:
+    def read_hashes(password: str) -> Any:
         account.set_variables(DB_PASSWORD=password)
         stack.template["Resources"]["Worker"]["Properties"]["Environment"] = {
             "Variables": {"DB_PASSWORD": password}
@@ -140,4 +140,4 @@ def test_secret_gets_no_digest(account: Account, run_scanner: Scanner) -> None:
         return snapshot["resources"]["Worker"]["correctValues"]
 
     stack = account.deploy_function({}, {"DB_PASSWORD": SECRET})
-    assert read_digests(SECRET) == read_digests(f"{SECRET}2") != {}
+    assert read_hashes(SECRET) == read_hashes(f"{SECRET}2") != {}

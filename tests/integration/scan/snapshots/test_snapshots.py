@@ -151,7 +151,7 @@ def test_attachments_from_other_stacks_are_excluded(harness: ScannerHarness, sho
     assert get_changes(shop.scan()) == {}
 
 
-def test_new_read_format_recaptures_values_but_keeps_reported_changes(
+def test_new_read_format_renews_values_but_keeps_reported_changes(
     harness: ScannerHarness, shop: ShopStack
 ) -> None:
     shop.scan()

@@ -126,8 +126,8 @@ def scan_with_unknown(
         live = put(live, path if path in iter_paths(live) else path[:1], UNKNOWN)
     else:
         record = replace(record, properties=put(declared, path, PLACEHOLDERS[kind]))
-        if path in iter_paths(record.observed):
-            record = replace(record, observed=put(record.observed, path, PLACEHOLDERS[kind]))
+        if path in iter_paths(record.cdkd_capture):
+            record = replace(record, cdkd_capture=put(record.cdkd_capture, path, PLACEHOLDERS[kind]))
     if kind == "hidden":
         record = replace(record, no_echo_leaves=(path,))
     if kind.endswith("unresolved"):

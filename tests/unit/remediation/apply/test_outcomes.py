@@ -67,7 +67,7 @@ def test_list_between_its_old_and_new_value_is_no_contradiction(
     monkeypatch.setattr("driftwarden.remediation.apply.verification.build_finding", lambda item, *_: item)
     baseline: Any = SimpleNamespace(values=desired)
     verifier = WriteVerifier(
-        record=replace(record, observed=desired),
+        record=replace(record, cdkd_capture=desired),
         baseline=baseline,
         context=make_context(record),
         before=before,

@@ -1,4 +1,4 @@
-"""Revert planning: steps, refusals and live digests."""
+"""Revert planning: steps, refusals and live hashes."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import NotComparedCause, Properties, ResourceState
-from driftwarden.remediation.model.digest import compute_live_digest
+from driftwarden.remediation.model.hashes import compute_live_hash
 from driftwarden.remediation.model.plan import RefusalKind, RefusedResource
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResourcePlan
@@ -259,7 +259,7 @@ def test_ignored_change_is_not_reverted() -> None:
     assert [change.path for change in planned.changes] == ["VisibilityTimeout"]
 
 
-def digest_live(
+def hash_live(
     live: Properties, observed: Mapping[str, Any] | None = None, kind: str = "AWS::SQS::Queue"
 ) -> str:
     record = ResourceState(
@@ -267,39 +267,37 @@ def digest_live(
         resource_type=kind,
         physical_id="s",
         properties=observed or {},
-        observed=observed,
+        cdkd_capture=observed,
     )
     scanner = make_scanner(record, (), "report")
     baseline = resolve_baseline(record, scanner.state, scanner.resolver)
-    return compute_live_digest(record, baseline, live, scanner.context)
+    return compute_live_hash(record, baseline, live, scanner.context)
 
 
-def test_digest_changes_with_live_values() -> None:
-    assert digest_live({"A": 1, "B": {"C": [1, 2]}}) != digest_live({"A": 1, "B": {"C": [1, 3]}})
-    assert digest_live({"A": 1}) != digest_live({"A": 1, "B": 2})
+def test_hash_changes_with_live_values() -> None:
+    assert hash_live({"A": 1, "B": {"C": [1, 2]}}) != hash_live({"A": 1, "B": {"C": [1, 3]}})
+    assert hash_live({"A": 1}) != hash_live({"A": 1, "B": 2})
 
 
-def test_digest_ignores_order() -> None:
-    assert digest_live({"A": [{"x": 1, "y": 2}, {"x": 3}]}) == digest_live(
-        {"A": [{"x": 3}, {"y": 2, "x": 1}]}
-    )
+def test_hash_ignores_order() -> None:
+    assert hash_live({"A": [{"x": 1, "y": 2}, {"x": 3}]}) == hash_live({"A": [{"x": 3}, {"y": 2, "x": 1}]})
 
 
-def test_digest_ignores_read_only_properties() -> None:
+def test_hash_ignores_read_only_properties() -> None:
     kind = "AWS::Athena::WorkGroup"
-    assert digest_live({"State": "a", "CreationTime": "1"}, kind=kind) == digest_live(
+    assert hash_live({"State": "a", "CreationTime": "1"}, kind=kind) == hash_live(
         {"State": "a", "CreationTime": "2"}, kind=kind
     )
 
 
-def test_digest_is_independent_of_secret_values() -> None:
+def test_hash_is_independent_of_secret_values() -> None:
     observed = {"Environment": {"Variables": {"API_TOKEN": "x", "P": "{{resolve:ssm-secure:/p}}"}}}
 
-    def digest_variables(token: str, other: str) -> str:
+    def hash_variables(token: str, other: str) -> str:
         live = {"Environment": {"Variables": {"API_TOKEN": token, "P": other}}}
-        return digest_live(live, observed, "AWS::Lambda::Function")
+        return hash_live(live, observed, "AWS::Lambda::Function")
 
-    assert digest_variables("first-token", "first-value") == digest_variables("second-token", "second-value")
+    assert hash_variables("first-token", "first-value") == hash_variables("second-token", "second-value")
 
 
 def test_a_refused_reference_makes_the_resource_unresolvable() -> None:

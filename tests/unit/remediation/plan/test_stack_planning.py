@@ -214,7 +214,7 @@ def test_attachment_gets_the_declared_value_and_the_plan_names_the_accepted_chan
     accepted = Acceptance(
         id="1", path=("PolicyDocument",), value=DENY, accepted_by="me", accepted_at="2026-01-01T00:00:00Z"
     )
-    policy = replace(make_policy({"Statement": []}), observed={"PolicyDocument": ALLOW})
+    policy = replace(make_policy({"Statement": []}), cdkd_capture={"PolicyDocument": ALLOW})
     planned = plan((policy, GONE), acceptances=(accepted,))
     (change,) = planned.resources[0].changes
     assert (change.to["PolicyDocument"], bool(change.safeguard)) == ({"Statement": []}, True)

@@ -59,7 +59,7 @@ def compute_desired(
         resource_type=resource_type,
         physical_id="subject",
         properties=template if template is not None else dict(observed or {}),
-        observed=observed,
+        cdkd_capture=observed,
         no_echo_leaves=leaves,
     )
     records = {item.logical_id: item for item in (record, *siblings)}
@@ -95,7 +95,7 @@ def test_property_missing_from_the_baseline_is_kept() -> None:
     assert desired.values["New"] == 1
 
 
-def test_key_added_to_an_observed_map_is_removed() -> None:
+def test_key_added_to_a_captured_map_is_removed() -> None:
     block = {"Enabled": "a"}
     desired = compute_desired(
         "AWS::Glue::Job",

@@ -156,8 +156,8 @@ def test_snapshot_change_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any
         snapshots = [differ.diff(result, None)[1] for result in results]
         deployment = snapshots[1] and snapshots[1].deployment
         assert deployment
-        assert deployment.observed is not None
-        deployment.observed["Description"] = "earlier"
+        assert deployment.undeclared_values is not None
+        deployment.undeclared_values["Description"] = "earlier"
         compared = [result for result, _ in map(differ.diff, results, snapshots)]
         assert [result.used_prefetch for result in compared] == [True, False, True]
         return compared

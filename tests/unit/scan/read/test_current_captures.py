@@ -65,7 +65,7 @@ def test_untouched_resource_matches_its_capture(
         resource_type=resource_type,
         physical_id="subject",
         properties=captured if is_declared else {},
-        observed=captured,
+        cdkd_capture=captured,
     )
     with stub_update(record, responses, {}) as (update, _):
         live = update.live

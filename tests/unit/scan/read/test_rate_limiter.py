@@ -105,7 +105,7 @@ def test_rate_has_a_minimum() -> None:
     assert bucket.rate == pytest.approx(0.2)
 
 
-def test_undocumented_quota_adapts_from_observed_rate() -> None:
+def test_undocumented_quota_adapts_from_captured_rate() -> None:
     limits = RateLimiter()
     for tick in range(40):
         assert limits.reserve("sqs", "GetQueueAttributes", "eu-west-1", 0, tick / 40) == 0

@@ -60,10 +60,10 @@ def scan_route(api: str, resolution: Resolution, **extra: Any) -> ResourceScanRe
 
 
 @pytest.mark.parametrize("secret", [True, False])
-@pytest.mark.parametrize("observed", [None, {"ApiId": TOKEN, "RouteKey": "GET /"}])
-def test_request_uses_resolved_value(responses: StubResponses, secret: bool, observed: Any) -> None:
+@pytest.mark.parametrize("cdkd_capture", [None, {"ApiId": TOKEN, "RouteKey": "GET /"}])
+def test_request_uses_resolved_value(responses: StubResponses, secret: bool, cdkd_capture: Any) -> None:
     responses["apigatewayv2:GetRoute"] = {"RouteId": "r1", "RouteKey": "GET /"}
-    result = scan_route(TOKEN, ResolvedReference(text="a1b2c3d4", secret=secret), observed=observed)
+    result = scan_route(TOKEN, ResolvedReference(text="a1b2c3d4", secret=secret), cdkd_capture=cdkd_capture)
     assert (result.resource.outcome, result.differences) == (Outcome.CLEAN, ())
     assert {params["ApiId"] for params in responses.get_requests("apigatewayv2:GetRoute")} == {"a1b2c3d4"}
 

@@ -143,7 +143,7 @@ VAULT = {"DestinationBackupVaultArn": f"arn:aws:backup:eu-west-1:{OTHER}:backup-
 def rate_in_organization(target: str, live: Any, *members: str) -> str:
     kind, name = target.split()
     record = make_record(kind, {name: "own" if isinstance(live, str) else type(live)()})
-    record = replace(record, observed=record.properties)
+    record = replace(record, cdkd_capture=record.properties)
     (report,) = scan_offline((record, {name: live}), list_members=lambda _: members)
     return min((finding.severity.level for finding in report.findings), key=lambda level: level.rank).value
 

@@ -41,7 +41,7 @@ def test_acceptance_is_in_force_until_it_ends(
 def test_capture_is_accepted_only_with_the_accepted_value(
     acceptance: Acceptance, observed: Any, *, is_captured: bool
 ) -> None:
-    scan = Scan(build_record({}, observed=observed), {}, acceptances={"It": (acceptance,)})
+    scan = Scan(build_record({}, cdkd_capture=observed), {}, acceptances={"It": (acceptance,)})
     assert find_accepted_captures(scan.scanner.state) == ({"It": [PATH]} if is_captured else {})
 
 

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Gap, Kind, StackReport
 from driftwarden.core.model import UNKNOWN, NotComparedCause, Outcome
-from driftwarden.scan.snapshots.correct_values import NONE_CORRECT, build_property_key, digest_unordered
+from driftwarden.scan.snapshots.correct_values import NONE_CORRECT, build_property_key, hash_unordered
 from driftwarden.scan.snapshots.outdated_values import mark_outdated_values, omit_outdated_values, was_correct
 from tests.support.scan.snapshots import (
     BY_RULE,
@@ -94,7 +94,7 @@ def test_some_values_are_never_recorded(record: Any, name: str) -> None:
 
 
 def test_order_of_lists_and_maps_does_not_count() -> None:
-    assert digest_unordered({"a": [{"b": 1, "c": 2}, 3]}) == digest_unordered({"a": [3, {"c": 2, "b": 1}]})
+    assert hash_unordered({"a": [{"b": 1, "c": 2}, 3]}) == hash_unordered({"a": [3, {"c": 2, "b": 1}]})
 
 
 @pytest.mark.parametrize(("listed", "expected"), [("declared", True), ("added", False), (None, False)])

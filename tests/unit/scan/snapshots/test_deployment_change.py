@@ -1,4 +1,4 @@
-"""Which values of a capture a deploy renews, and which earlier ones stay expected."""
+"""Which undeclared values a deploy renews, and which earlier ones stay expected."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ TASK = "AWS::ECS::TaskDefinition"
 
 
 def read(declared: Any, live: Any, kind: str = QUEUE, *, by_cdkd: bool = False, **fields: Any) -> Scan:
-    record = build_record(declared, kind, observed=live if by_cdkd else None, **fields)
+    record = build_record(declared, kind, cdkd_capture=live if by_cdkd else None, **fields)
     return Scan(record, live, origin=StateOrigin(etag=str([declared, live])))
 
 
@@ -123,12 +123,15 @@ class TestBothSources:
             ),
         ],
     )
-    def test_only_the_changed_declaration_is_captured_again(
+    def test_only_the_changed_declaration_is_stored_again(
         self, before: Any, after: Any, edits: Any, expected: Any, *, by_cdkd: bool
     ) -> None:
         deployment = deploy(read(*before, by_cdkd=by_cdkd), read(*after, by_cdkd=by_cdkd), *edits)
         is_absorbed = by_cdkd and expected.get("B") != after[1]["B"]
-        assert (deployment.observed, deployment.absorbed_paths) == (expected, (("B",),) * is_absorbed)
+        assert (deployment.undeclared_values, deployment.absorbed_paths) == (
+            expected,
+            (("B",),) * is_absorbed,
+        )
 
     def test_open_finding_in_a_changed_object_is_kept(self, *, by_cdkd: bool) -> None:
         name, kind = "CacheBehaviorSettings", "AWS::Lightsail::Distribution"
@@ -137,12 +140,12 @@ class TestBothSources:
             for n in (1, 3)
         )
         edit = Difference(path=(name, "DefaultTTL"), expected=1, live=2)
-        assert deploy(before, after).observed == {name: {"DefaultTTL": 3}}
-        assert deploy(before, after, edit).observed == {name: {"DefaultTTL": 1}}
+        assert deploy(before, after).undeclared_values == {name: {"DefaultTTL": 3}}
+        assert deploy(before, after, edit).undeclared_values == {name: {"DefaultTTL": 1}}
 
-    def test_masked_value_is_captured_again(self, *, by_cdkd: bool) -> None:
+    def test_masked_value_is_stored_again(self, *, by_cdkd: bool) -> None:
         before, after = (read({}, {"B": value}, by_cdkd=by_cdkd) for value in (1, 2))
-        assert deploy(before, after, observed={"B": "***"}).observed == {"B": 2}
+        assert deploy(before, after, undeclared_values={"B": "***"}).undeclared_values == {"B": 2}
 
 
 class TestCdkd:
@@ -205,4 +208,4 @@ def test_only_the_removal_of_an_attached_value_is_trusted(
     kind = "AWS::ElasticLoadBalancing::LoadBalancer"
     before, after = (read({}, {"Instances": value}, kind, by_cdkd=True) for value in (earlier, captured))
     edits = [Difference(path=("Instances",), live=[])] * is_reported
-    assert deploy(before, after, *edits).observed == {"Instances": expected}
+    assert deploy(before, after, *edits).undeclared_values == {"Instances": expected}

@@ -139,7 +139,7 @@ def test_only_the_scanner_follows_the_correct_values(*, saves_snapshots: bool) -
     assert bool(result.resource.outdated_paths) is saves_snapshots
 
 
-def test_replaced_resource_is_captured_again() -> None:
+def test_replaced_resource_is_stored_again() -> None:
     scan = Scan(build_record({}, physical_id="new"), {"Setting": 2}, origin=StateOrigin(etag="2"))
     assert diff(scan).result.differences == ()
 
@@ -154,8 +154,8 @@ def test_check_of_the_code_is_stored() -> None:
 @pytest.mark.parametrize(
     ("code_hash", "stored", "is_reported", "policy", "is_watched"),
     [
-        ("a", change_deployment(observed={"CodeSha256": "a"}), False, None, True),
-        ("b", change_deployment(observed={"CodeSha256": "a"}), False, IGNORE, False),
+        ("a", change_deployment(undeclared_values={"CodeSha256": "a"}), False, None, True),
+        ("b", change_deployment(undeclared_values={"CodeSha256": "a"}), False, IGNORE, False),
         ("b", None, True, None, True),
         ("b", None, True, IGNORE, False),
         ("b", None, False, None, False),
@@ -220,8 +220,8 @@ def test_failed_deletion_explains_no_hidden_value(undeleted: Any, *, is_reported
 
 @pytest.mark.parametrize("is_accepted", [True, False])
 def test_absorbed_edit_is_reported_unless_it_was_accepted(*, is_accepted: bool) -> None:
-    before = Scan(build_record({}, observed={TIMEOUT: 45}), {TIMEOUT: 45})
-    scan = Scan(build_record({}, observed={TIMEOUT: 60}), {TIMEOUT: 60}, origin=StateOrigin(etag="2"))
+    before = Scan(build_record({}, cdkd_capture={TIMEOUT: 45}), {TIMEOUT: 45})
+    scan = Scan(build_record({}, cdkd_capture={TIMEOUT: 60}), {TIMEOUT: 60}, origin=StateOrigin(etag="2"))
     scan.scanner = replace(scan.scanner, accepted_captures={"It": [(TIMEOUT,)] * is_accepted})
     assert bool(diff(scan, before.build_snapshot()).result.differences) is not is_accepted
 

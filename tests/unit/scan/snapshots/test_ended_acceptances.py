@@ -140,7 +140,7 @@ def test_accepting_the_templates_value_leaves_no_acceptance() -> None:
     queue = AcceptedResource("cdkd", CASES["declared value"])
     (acceptance,) = queue.acceptances
     queue.acceptances = (replace(acceptance, value=1),)
-    queue.record = replace(queue.record, observed=queue.original)
+    queue.record = replace(queue.record, cdkd_capture=queue.original)
     assert (queue.scan(queue.original), queue.suppressed) == ([], [])
 
 
@@ -165,7 +165,7 @@ def attributes(protection: str, *timeout: str) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("source", SOURCES)
-def test_capture_absorbs_no_omitted_attribute_beside_an_edit_of_a_declared_one(source: str) -> None:
+def test_snapshot_absorbs_no_omitted_attribute_beside_an_edit_of_a_declared_one(source: str) -> None:
     record = make_record("ElasticLoadBalancingV2::LoadBalancer", attributes("true"))
     balancer = WatchedResource(source, record, attributes("true", "60"))
     assert balancer.scan() == []

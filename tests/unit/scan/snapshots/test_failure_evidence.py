@@ -120,7 +120,7 @@ class TestValues:
         record = build_record({TIMEOUT: 60}, is_deployed=Answer.unknown("It failed."))
         assert find(fail(record, {TIMEOUT: 90}, reached=IT), remember({TIMEOUT: 45})) == "FAILED_DEPLOY"
 
-    def test_capture_shows_the_earlier_value_of_an_omitted_setting(self) -> None:
+    def test_snapshot_shows_the_earlier_value_of_an_omitted_setting(self) -> None:
         scan = fail({}, {TIMEOUT: 90}).report(Difference(path=(TIMEOUT,), live=90, source=Source.SNAPSHOT))
         assert find(scan, remember({TIMEOUT: 45}, correct_values=None)) == "NONE"
 
@@ -133,7 +133,7 @@ class TestValues:
             ({}, {"Setting": 5}, {"unhashed": Difference(path=("Setting",))}, "FAILED_DEPLOY"),
         ],
     )
-    def test_only_a_version_that_declares_a_captured_value_explains_it(
+    def test_only_a_version_that_declares_a_stored_value_explains_it(
         self, template: Any, version: Any, fields: Any, evidence: str
     ) -> None:
         item = Difference(path=("Setting",), live=5, source=Source.SNAPSHOT, **fields)

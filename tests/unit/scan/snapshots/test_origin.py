@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.model import Provenance
 from driftwarden.scan.snapshots.document import ResourceSnapshot
-from driftwarden.scan.snapshots.origin import Change, DeployEvidence, OriginKind, find_origin
+from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, OriginKind, find_origin
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record
 
@@ -36,7 +36,7 @@ both_sources = pytest.mark.parametrize("source", SOURCES)
 @pytest.mark.parametrize("evidence", DeployEvidence)
 def test_only_proof_explains_an_open_finding_or_a_critical_value(evidence: DeployEvidence) -> None:
     (expected,) = (kinds for names, kinds in ORIGINS.items() if evidence.name in names.split())
-    changes = (Change(), Change(is_reported=True), Change(is_critical=lambda: True))
+    changes = (ChangedValue(), ChangedValue(is_reported=True), ChangedValue(is_critical=lambda: True))
     origins = [find_origin(change, evidence) for change in changes]
     assert tuple(origin.kind for origin in origins) == expected
     assert all(origin.reason.startswith(evidence.description) for origin in origins)

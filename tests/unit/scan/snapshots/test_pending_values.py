@@ -173,7 +173,7 @@ class TestExpressMode:
         assert database.scan(live) == database.scan() == paths
         assert all(item.suppression and item.suppression.recheck_at for item in database.suppressed)
 
-    def test_new_resource_is_captured_once_it_is_ready(self) -> None:
+    def test_new_resource_is_stored_once_it_is_ready(self) -> None:
         database = create("cloudformation", LARGE, SMALL | OLD_GROUP)
         database.is_stabilizing = database.is_changing = True
         assert database.scan() == []

@@ -16,7 +16,7 @@ from driftwarden.scan.snapshots.deployments import (
     follow_resources,
     identify_resource,
     merge_values,
-    replace_captured,
+    replace_undeclared_value,
     select_paths,
 )
 from driftwarden.scan.snapshots.document import (
@@ -41,7 +41,7 @@ from driftwarden.scan.snapshots.updates import (
     record_origins,
     update_read_formats,
 )
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 from tests.support.scan.snapshots import BY_RULE, MONDAY, NOW, REFERENCE, TIMEOUT, TUESDAY, Scan, build_record
 
 ORIGIN = StateOrigin(etag="1")
@@ -51,7 +51,7 @@ TAG = {"Key": "a", "Value": "1"}
 
 def describe(observed: Any = None, **fields: Any) -> DeploymentSnapshot:
     return DeploymentSnapshot(
-        **{"state_etag": "1", "identity": "1", "declarations": {}, "observed": observed, **fields}
+        **{"state_etag": "1", "identity": "1", "declarations": {}, "undeclared_values": observed, **fields}
     )
 
 
@@ -59,8 +59,8 @@ def wrap(deployment: DeploymentSnapshot | None = None, **fields: Any) -> Resourc
     return ResourceSnapshot(captured_at=NOW, values={}, deployment=deployment, **fields)
 
 
-def get_capture(snapshot: ResourceSnapshot) -> Any:
-    return snapshot.deployment and snapshot.deployment.observed
+def get_undeclared_values(snapshot: ResourceSnapshot) -> Any:
+    return snapshot.deployment and snapshot.deployment.undeclared_values
 
 
 class TestStamps:
@@ -103,15 +103,15 @@ class TestStamps:
     @pytest.mark.parametrize(
         ("provisioned_by", "captured"), [("sdk", {"Map": {}}), ("cc-api", {"Map": {"a": 1}})]
     )
-    def test_declared_objects_are_captured_only_for_cloud_control(
+    def test_declared_objects_are_stored_only_for_cloud_control(
         self, provisioned_by: str, captured: Any
     ) -> None:
         values = {"Map": {"a": 1}, TIMEOUT: 1}
-        record = build_record(values, observed=values, provisioned_by=provisioned_by)
-        assert Scan(record, values).describe_deployment().observed == captured
+        record = build_record(values, cdkd_capture=values, provisioned_by=provisioned_by)
+        assert Scan(record, values).describe_deployment().undeclared_values == captured
 
     def test_only_the_names_that_cdkd_captured_are_recorded(self) -> None:
-        record = build_record({"A": 1, "B": 1}, observed={"A": 1})
+        record = build_record({"A": 1, "B": 1}, cdkd_capture={"A": 1})
         assert Scan(record, {"A": 1}).describe_deployment().captured_names == ("A",)
 
     @pytest.mark.parametrize(
@@ -132,7 +132,7 @@ class TestStamps:
     def test_deploy_keeps_the_reasons_of_the_values_that_are_still_watched(self) -> None:
         entry = UnresolvedSnapshot(expected="", last_seen="", since=NOW, declaration="")
         origins = tuple(RecordedOrigin(path=(name,), is_adopted=True, reason="", at=NOW) for name in "ABC")
-        snapshot = wrap(unresolved={digest_value(("B",)): entry}, origins=origins)
+        snapshot = wrap(unresolved={hash_value(("B",)): entry}, origins=origins)
         assert (
             follow_deploy(snapshot, describe(), describe({"A": 1}), build_record({})).origins == origins[:2]
         )
@@ -164,12 +164,14 @@ def test_stored_reason_agrees_with_the_report(kind: OriginKind, reported: Any, e
 )
 def test_value_of_an_unproven_finding_is_forgotten(path: Any, by_cdkd: Any, expected: Any) -> None:
     assert (
-        get_capture(forget_values(wrap(describe({"A": 1})), [path], build_record({}, observed=by_cdkd)))
+        get_undeclared_values(
+            forget_values(wrap(describe({"A": 1})), [path], build_record({}, cdkd_capture=by_cdkd))
+        )
         == expected
     )
 
 
-def test_resource_without_a_capture_has_nothing_to_update() -> None:
+def test_resource_without_undeclared_values_has_nothing_to_update() -> None:
     check = CodeCheck(declaration="", expected_hash="a")
     assert (
         forget_values(wrap(), [("A",)], build_record({})) == record_ended_acceptances(wrap(), ["1"]) == wrap()
@@ -186,11 +188,11 @@ def test_resource_without_a_capture_has_nothing_to_update() -> None:
         (None, "b", None),
     ],
 )
-def test_hash_of_the_templates_code_replaces_the_captured_one(
+def test_hash_of_the_templates_code_replaces_the_stored_one(
     observed: Any, expected_hash: str, expected: Any
 ) -> None:
     assert (
-        get_capture(
+        get_undeclared_values(
             record_code(wrap(describe(observed)), CodeCheck(declaration="", expected_hash=expected_hash))
         )
         == expected
@@ -217,8 +219,8 @@ def test_only_the_scanners_values_in_another_format_are_read_again(
     formats: Any, by_cdkd: Any, expected: Any
 ) -> None:
     old = describe({"A": 1, "B": 1}, read_formats=formats)
-    record = build_record({}, "AWS::Lightsail::Bucket", observed=by_cdkd)
-    assert update_read_formats(old, [], dict.fromkeys("ABC", 2), record).observed == expected
+    record = build_record({}, "AWS::Lightsail::Bucket", cdkd_capture=by_cdkd)
+    assert update_read_formats(old, [], dict.fromkeys("ABC", 2), record).undeclared_values == expected
 
 
 def test_selected_paths_keep_their_parents() -> None:
@@ -237,7 +239,7 @@ def test_old_values_win_a_merge(new: Any, old: Any, merged: Any) -> None:
 def test_element_is_replaced_in_its_declared_list() -> None:
     other = {"Key": "b", "Value": "1"}
     encoder = Scan({"Tags": [TAG, other]}, {}).encoder
-    captured = replace_captured({"A": 1}, ("Tags", "a"), TAG | {"Value": "2"}, encoder)
+    captured = replace_undeclared_value({"A": 1}, ("Tags", "a"), TAG | {"Value": "2"}, encoder)
     assert sorted(captured["Tags"], key=str) == [TAG | {"Value": "2"}, other]
     assert captured["A"] == 1
 
@@ -267,13 +269,15 @@ class TestOpenFindings:
     def test_reported_value_is_not_expected_after_a_deploy(
         self, path: Any, was: Any, edit: Any, captured: Any, expected: Any
     ) -> None:
-        encoder = Scan(build_record({}, observed={path[0]: captured}), {}).encoder
+        encoder = Scan(build_record({}, cdkd_capture={path[0]: captured}), {}).encoder
         finding = record_open_finding(path, Difference(path=path, expected=was, live=edit), encoder)
         assert exclude_open_finding(finding, captured, encoder) == expected
 
     def test_reported_map_entry_is_expected_to_go(self) -> None:
         path = ("Environment", "Variables", "A")
-        record = build_record({}, "AWS::Lambda::Function", observed={"Environment": {"Variables": {"A": ""}}})
+        record = build_record(
+            {}, "AWS::Lambda::Function", cdkd_capture={"Environment": {"Variables": {"A": ""}}}
+        )
         encoder = Scan(record, {}).encoder
         finding = record_open_finding(path, Difference(path=path, live=""), encoder)
         assert exclude_open_finding(finding, "", encoder) is ABSENT
@@ -307,9 +311,9 @@ class TestAbsorbedEdits:
     def test_earlier_value_replaces_cdkds(
         self, declared: Any, observed: Any, stored: Any, expected: Any, *, is_from_template: bool
     ) -> None:
-        scan = Scan(build_record(declared, observed=observed), {"A": 5})
+        scan = Scan(build_record(declared, cdkd_capture=observed), {"A": 5})
         record = restore_absorbed(describe(stored), [("A",)], scan.result, scan.encoder)
-        assert (record.observed, bool(record.template_paths)) == (expected, is_from_template)
+        assert (record.cdkd_capture, bool(record.template_paths)) == (expected, is_from_template)
 
     @pytest.mark.parametrize(
         ("item", "fields"),

@@ -377,7 +377,9 @@ class TestUpgrade:
         """Make the snapshot one of a release that had none of these fields and formats."""
         assert resource.snapshot
         assert resource.snapshot.deployment
-        deployment = resource.snapshot.deployment.model_copy(update={"observed": {}, "read_formats": {}})
+        deployment = resource.snapshot.deployment.model_copy(
+            update={"undeclared_values": {}, "read_formats": {}}
+        )
         resource.snapshot = resource.snapshot.model_copy(update={"deployment": deployment})
 
     @both_sources

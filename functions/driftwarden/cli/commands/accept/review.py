@@ -16,14 +16,14 @@ from driftwarden.core.advice import format_cli_command
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import StackId, StackRef
-from driftwarden.findings.digests import has_redacted_value
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.value_hashes import has_redacted_value
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_stacks
-from driftwarden.state.acceptances import digest_scope
+from driftwarden.state.acceptances import hash_scope
 
 
 class ReviewedFinding(NamedTuple):
@@ -115,5 +115,5 @@ def _scan_for_finding(
     settings = add_snapshots(source, settings, reports)
     (report,) = scan_stacks([state], source.clients, settings=settings, redactor=source.redactor)
     (finding,) = select_findings([finding_id], report.findings)
-    declaration_digest = digest_scope(state.records[finding.logical_id], finding.path)
+    declaration_digest = hash_scope(state.records[finding.logical_id], finding.path)
     return ReviewedFinding(finding, finding.value_hash, declaration_digest, state.origin.stack_arn)

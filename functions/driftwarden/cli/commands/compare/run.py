@@ -14,7 +14,7 @@ import orjson
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import find_gaps
-from driftwarden.compare.explain import Decision
+from driftwarden.compare.explain import PathDecision
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Kind, ResourceResult
@@ -125,7 +125,7 @@ def _compare_properties(
     record = expected.record
     baseline = expected.baseline
 
-    decisions: list[Decision] | None = None
+    decisions: list[PathDecision] | None = None
     if why:
         decisions = []
     differences = expected.compare(live, context, decisions)
@@ -194,15 +194,15 @@ def _parse_resource(request: Any, logical_id: str) -> ResourceState:
         raise _InvalidRequestError("a resource must be an object")
     if not isinstance(request.get("resourceType"), str):
         raise _InvalidRequestError("resourceType must be a string")
-    observed = request.get("observedProperties")
-    if observed is not None and not isinstance(observed, Mapping):
+    capture = request.get("observedProperties")
+    if capture is not None and not isinstance(capture, Mapping):
         raise _InvalidRequestError("observedProperties must be an object")
     return ResourceState(
         logical_id=logical_id,
         resource_type=request["resourceType"],
         physical_id=str(request.get("physicalId", "")),
         properties=_get_object(request, "properties"),
-        observed=observed,
+        cdkd_capture=capture,
         attributes=_get_object(request, "attributes"),
         provisioned_by=str(request.get("provisionedBy", "sdk")),
         no_echo_leaves=tuple(_parse_paths(request.get("noEchoLeaves"))),

@@ -1,6 +1,6 @@
 """The `doctor` checks that each listed stack exists, and that each existing stack is watched.
 
-A listed stack is one that the configuration names. A watched stack is listed, or discovered by a fleet.
+A watched stack is listed, or discovered by a fleet.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ from driftwarden.cli.commands.history import HistoryOptions
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.output.console import ConsoleOutput
-from driftwarden.cli.output.listing import Entry, describe_location, format_entries
+from driftwarden.cli.output.listing import ListingEntry, describe_location, format_entries
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import UsageError
@@ -169,7 +169,7 @@ def _load_pending(
     return pending
 
 
-def _build_entry(event: FindingEvent) -> Entry:
+def _build_entry(event: FindingEvent) -> ListingEntry:
     finding = f"{event.construct_path or event.logical_id}:{event.path}".removesuffix(":")
     location = describe_location(stack=event.stack, account=event.account, region=event.region)
     severity = (event.severity or "").ljust(len(SeverityLevel.CRITICAL))
@@ -180,7 +180,7 @@ def _build_entry(event: FindingEvent) -> Entry:
         details.append(f"until {event.expires}")
     if event.plan_id:
         details.append(f"plan {event.plan_id[:12]}")
-    return Entry(
+    return ListingEntry(
         label=event.event,
         severity=event.severity,
         lines=[[severity, finding, *location], [event.occurred_at, event.finding_id], details],

@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from driftwarden.cli.output.listing import Entry, describe_location
+from driftwarden.cli.output.listing import ListingEntry, describe_location
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.fleet.report import FleetReport
 
 
-def build_row_entry(row: Mapping[str, str]) -> Entry:
+def build_row_entry(row: Mapping[str, str]) -> ListingEntry:
     """Lay out a row of `iter_rows` for the terminal."""
     if "id" in row:
         return _build_finding_entry(row)
     location = describe_location(account=row.get("account", ""), region=row.get("region", ""))
     subject = ": ".join(row[column] for column in ("stack", "detail") if row.get(column))
-    return Entry(
+    return ListingEntry(
         label=row["status"], severity=row.get("severity"), lines=[[subject, *location]], scope=location
     )
 
 
-def _build_finding_entry(row: Mapping[str, str]) -> Entry:
+def _build_finding_entry(row: Mapping[str, str]) -> ListingEntry:
     location = describe_location(stack=row["stack"], account=row["account"], region=row["region"])
     headline = [row["summary"]]
     if row["status"] != "open":
@@ -28,7 +28,7 @@ def _build_finding_entry(row: Mapping[str, str]) -> Entry:
     facts = [row["id"], f"seen for {row['age']}"]
     if row["author"]:
         facts.append(f"by {row['author']}")
-    return Entry(
+    return ListingEntry(
         label=row["severity"],
         severity=row["severity"],
         lines=[headline, [row["finding"], *location], facts, [row["detail"]]],

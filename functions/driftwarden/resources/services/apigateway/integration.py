@@ -3,9 +3,7 @@
     API format: `{"httpMethod": "POST", "integrationResponses": {"200": {...}}}`
     Template format: `{"IntegrationHttpMethod": "POST", "IntegrationResponses": [{...}]}`
 
-The capture (`record.observed`) holds the properties that cdkd read from AWS after a deploy. It normally has
-the API format. The baseline is what a live value is compared with: the capture, or else the template. The
-readers return whichever format the baseline has.
+cdkd's capture normally has the API format. The readers return whichever format the baseline has.
 """
 
 from __future__ import annotations
@@ -52,10 +50,10 @@ def _baseline_uses_api_format(context: ResourceRead, name: str) -> bool:
 
     Accepting drift can store a value in template format in the capture, so the shape of the value decides.
     """
-    observed = context.record.observed
-    if observed is None:
+    capture = context.record.cdkd_capture
+    if capture is None:
         return name not in context.properties
-    captured = observed.get(name)
+    captured = capture.get(name)
     if isinstance(captured, dict):
         return not _is_template_format(captured)
     return not isinstance(captured, list)

@@ -26,7 +26,7 @@ def read_tags(context: ResourceRead) -> Any:
     live_tags = context.get("main.Tags")
     if live_tags is ABSENT:
         return ABSENT
-    if context.record.observed is None:
+    if context.record.cdkd_capture is None:
         return map_items(pick("Key", "Value", "PropagateAtLaunch"))(live_tags)
 
     live = _get_propagation(live_tags)

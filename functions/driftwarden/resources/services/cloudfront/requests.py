@@ -39,7 +39,7 @@ def merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) -
     select_default_certificate(changed, live)
 
     # Values that cdkd captured from AWS are complete. Values from a template may lack required fields.
-    is_captured = update.record.observed is not None
+    is_captured = update.record.cdkd_capture is not None
     for field, value in to_request_value(CONFIG, changed).items():
         if is_captured:
             config[field] = value

@@ -111,7 +111,7 @@ def _read_replica_indexes(
 
     `declared` and `already_read` map index names to settings.
     """
-    has_capture = context.record.observed is not None
+    has_capture = context.record.cdkd_capture is not None
     live_indexes = index_by("IndexName", regional_table.get("GlobalSecondaryIndexes"))
     if has_capture and already_read:
         names = list(already_read)

@@ -1,7 +1,6 @@
 """Read a DynamoDB global table and its replicas. The local replica is the one in the stack's region.
 
-The capture (`record.observed`) holds the properties that cdkd read from AWS after a deploy. Its shape differs
-from a template's, so the reader follows the capture if there is one.
+The shape of cdkd's capture differs from a template's, so the reader follows the capture if there is one.
 """
 
 from __future__ import annotations
@@ -51,7 +50,7 @@ def read_global_table(context: ResourceRead) -> Mapping[str, Any]:
 
     properties = pick("TableName", "KeySchema", "AttributeDefinitions")(table)
     # Only a capture has it here. Templates declare it per replica.
-    if context.record.observed is not None:
+    if context.record.cdkd_capture is not None:
         properties |= pick("DeletionProtectionEnabled")(table)
 
     properties |= {
@@ -101,7 +100,7 @@ def _read_index(context: ResourceRead, table: Mapping[str, Any], index: Mapping[
 def _read_replicas(context: ResourceRead, table: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Read all replicas. Add the local one if AWS omits it, unless a capture would omit it too."""
     responses = list(table.get("Replicas") or ())
-    include_local = not responses or context.record.observed is None
+    include_local = not responses or context.record.cdkd_capture is None
     if include_local and all(response.get("RegionName") != context.region for response in responses):
         responses.append({"RegionName": context.region})
     replicas = [_read_replica(context, table, item) for item in responses if item.get("RegionName")]

@@ -77,10 +77,10 @@ def _read_group_name(context: ResourceRead) -> Any:
 def _select_rule(rules: list[Rule], context: ResourceRead) -> Any:
     """Select this resource's rule among those with its protocol and ports, or return ABSENT.
 
-    The source to look for comes from the template, or else from what cdkd read after the deploy (`observed`).
+    The source to look for comes from the template, or else from cdkd's capture.
     If there are several sources, their rules are merged into one. If there is none, the first rule is used.
     """
-    for recorded in (context.properties, context.record.observed or {}):
+    for recorded in (context.properties, context.record.cdkd_capture or {}):
         if any(recorded.get(name) for name in _SOURCE_NAMES - NON_IDENTIFYING_FIELDS):
             merged: Rule = {}
             for part in split_by_peer(recorded):

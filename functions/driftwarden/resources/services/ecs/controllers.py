@@ -49,5 +49,5 @@ def is_latest_platform(value: ControlledValue) -> bool:
 
 def find_default_strategy(record: ResourceState, _: SiblingLookup) -> Iterator[Any]:
     """Ignore the uncaptured strategy of a service without a launch type, which inherits the cluster's."""
-    if "LaunchType" not in record.properties and record.observed is None:
+    if "LaunchType" not in record.properties and record.cdkd_capture is None:
         yield ALL_ELEMENTS

@@ -52,7 +52,7 @@ def _convert_target(target: Mapping[str, Any], context: ResourceRead) -> dict[st
         fields = pick("Id", "Port", "AvailabilityZone")(declared)
         if all(str(target.get(name)) == str(value) for name, value in fields.items()):
             result |= {name: target[name] for name in fields}
-    if target.get("QuicServerId") and context.record.observed is None:
+    if target.get("QuicServerId") and context.record.cdkd_capture is None:
         result["QuicServerId"] = target["QuicServerId"]  # cdkd does not capture it
     return result
 

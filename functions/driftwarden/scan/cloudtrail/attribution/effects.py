@@ -1,6 +1,6 @@
 """Decides what a CloudTrail record did to one property of one resource.
 
-The caller wants to know who wrote a live value, and describes that value by its digests in an `AuthorQuery`.
+The caller wants to know who wrote a live value, and describes that value by its hashes in an `AuthorQuery`.
 For a live timeout of 60, a request that sets 60 has the effect SAME_VALUE, and one that sets 30 OTHER_VALUE.
 A request that does not name the timeout is judged by what its operation is known to write.
 """
@@ -22,10 +22,10 @@ from driftwarden.resources.spec.writes import RequestBody, Write
 from driftwarden.scan.cloudtrail.attribution.events import is_service_write
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name
 from driftwarden.scan.cloudtrail.attribution.queries import (
-    digest_names,
-    digest_policy_terms,
-    digest_scalars,
-    digest_terms,
+    hash_names,
+    hash_policy_terms,
+    hash_scalars,
+    hash_terms,
     is_scalar,
 )
 from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
@@ -154,21 +154,21 @@ def _hides_property(request: Mapping[str, Any], path: Path) -> bool:
 
 
 def _compare_written_value(written: Any, query: AuthorQuery) -> Effect:
-    """Compare a written value with the queried one. A masked, removed or large one has no digests."""
+    """Compare a written value with the queried one. A masked, removed or large one has no hashes."""
     if written in _HIDDEN_TEXTS:
         return Effect.HIDDEN_VALUE
-    digests = digest_scalars(written)
+    hashes = hash_scalars(written)
     if query.is_scalar and is_scalar(written):
-        if digests.issubset(query.digests):
+        if hashes.issubset(query.digests):
             return Effect.SAME_VALUE
         return Effect.OTHER_VALUE
 
     # A request and a template shape lists and maps differently, so their scalars can only disprove.
-    terms = digest_terms(written)
+    terms = hash_terms(written)
     lacks_addition = terms and query.added and terms.isdisjoint(query.added)
     if lacks_addition or _lacks_removal(terms, query):
         return Effect.OTHER_VALUE
-    if digests.issubset(query.digests) or digests.issuperset(query.digests):
+    if hashes.issubset(query.digests) or hashes.issuperset(query.digests):
         return Effect.HIDDEN_VALUE
     return Effect.OTHER_VALUE
 
@@ -179,7 +179,7 @@ def _lacks_removal(terms: set[str], query: AuthorQuery) -> bool:
 
 def _has_other_policy(request: Any, query: AuthorQuery) -> bool:
     """Return whether a request shows a policy without the edit. A policy is always written as a whole."""
-    terms = digest_policy_terms(request)
+    terms = hash_policy_terms(request)
     if not (query.is_policy and terms):
         return False
     return not terms.issuperset(query.added) or _lacks_removal(terms, query)
@@ -192,7 +192,7 @@ def _rate_element(record: Record, declaration: ResourceType, path: Path, query: 
     # The response to a new child has its generated id. Other responses repeat what others wrote.
     adds_child = _adds_child(operation, declaration, path)
     content = [request, record.get("responseElements")] if adds_child else request
-    if not digest_names(content).issuperset(query.key_parts):
+    if not hash_names(content).issuperset(query.key_parts):
         # To replace or clear a whole list removes an element without naming it.
         if query.is_removed and not _ELEMENT_OPERATION.fullmatch(operation):
             return Effect.POSSIBLE
@@ -205,7 +205,7 @@ def _rate_element(record: Record, declaration: ResourceType, path: Path, query: 
         return Effect.SAME_VALUE
     if not query.is_scalar:
         return Effect.HIDDEN_VALUE
-    if digest_scalars(request).isdisjoint(query.digests):
+    if hash_scalars(request).isdisjoint(query.digests):
         return Effect.OTHER_VALUE
     return Effect.SAME_VALUE
 
@@ -232,7 +232,7 @@ def _rate_operation(record: Record, declaration: ResourceType, path: Path) -> Ef
 
     request = record["requestParameters"]
     # `SetQueueAttributes` sets attributes and the policy, whose property or child has another name.
-    has_policy = bool(digest_policy_terms(request))
+    has_policy = bool(hash_policy_terms(request))
     if has_policy and _POLICY_PROPERTY.fullmatch(str(path[0])):
         return Effect.HIDDEN_VALUE
     is_patch = any(

@@ -1,4 +1,4 @@
-"""Describes a live value by digests, to recognize it in CloudTrail requests after it has changed again.
+"""Describes a live value by hashes, to recognize it in CloudTrail requests after it has changed again.
 
 A request and a template shape lists and maps differently, so they are compared by their *terms*. A term is a
 lowercase scalar. In a policy statement it also has its field, as in `principal *`.
@@ -17,10 +17,10 @@ from driftwarden.compare.elements import unwrap_pair
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import iter_fields, iter_leaves
 from driftwarden.core.unknown_values import has_masked
-from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.edits import AuthorQuery
+from driftwarden.findings.value_hashes import hash_shown_value
 
-_MAX_DIGESTS: Final = 20
+_MAX_HASHES: Final = 20
 _MAX_TERMS: Final = 50
 _STATEMENT_FIELDS: Final = ("Effect", "Condition", *PRINCIPAL_ELEMENTS, *SET_ELEMENTS)
 
@@ -39,44 +39,44 @@ def build_query(path: Path, live: Any, expected: Any, *, after: str, seen_at: st
     if live is None or has_masked(live):
         return query
     element = expected if live is ABSENT else live
-    query = replace(query, key_parts=_digest_key(path, element))
+    query = replace(query, key_parts=_hash_key_parts(path, element))
     live = unwrap_pair(live)
     if expected is not None and not has_masked(expected):
         query = _add_terms(query, path, live, unwrap_pair(expected))
 
-    digests = digest_scalars(live)
+    hashes = hash_scalars(live)
     # No request can be shown to have written a removed or large value.
-    if live is ABSENT or len(digests) > _MAX_DIGESTS:
+    if live is ABSENT or len(hashes) > _MAX_HASHES:
         return query
     if isinstance(live, str) and live.startswith("arn:"):
         # A request can name a resource without its ARN, such as the task definition `shop:7`.
-        digests |= digest_scalars(live.rpartition("/")[2])
-    return replace(query, digests=tuple(sorted(digests)), is_scalar=is_scalar(live))
+        hashes |= hash_scalars(live.rpartition("/")[2])
+    return replace(query, digests=tuple(sorted(hashes)), is_scalar=is_scalar(live))
 
 
-def _digest_key(path: Path, element: Any) -> tuple[str, ...]:
+def _hash_key_parts(path: Path, element: Any) -> tuple[str, ...]:
     """Return `AuthorQuery.key_parts`. A path ends with an element's key, such as `tcp:22:0.0.0.0/0`."""
     if not path[1:]:
         return ()
     key = str(path[-1]).lower()
     texts = {_format_scalar(scalar).lower() for _, scalar in iter_leaves(element)}
     if key in texts or path[-2] == "Tags":
-        return (digest_live_value(key),)
+        return (hash_shown_value(key),)
     if ":" not in key:
         return ()
     # Words have other spellings, such as 6 for tcp. Ports, addresses and ids do not.
     parts = {text for text in texts if text in key and any(map(str.isdigit, text))}
-    return tuple(sorted(map(digest_live_value, parts)))
+    return tuple(sorted(map(hash_shown_value, parts)))
 
 
 def _add_terms(query: AuthorQuery, path: Path, live: Any, expected: Any) -> AuthorQuery:
     """Return the query with the terms in which the two values differ."""
-    live_terms = digest_policy_terms(live, path)
-    expected_terms = digest_policy_terms(expected, path)
+    live_terms = hash_policy_terms(live, path)
+    expected_terms = hash_policy_terms(expected, path)
     is_policy = bool(live_terms or expected_terms)
     if not is_policy:
-        live_terms = digest_terms(live)
-        expected_terms = digest_terms(expected)
+        live_terms = hash_terms(live)
+        expected_terms = hash_terms(expected)
 
     added = live_terms - expected_terms
     removed = expected_terms - live_terms
@@ -93,29 +93,29 @@ def is_scalar(value: Any) -> bool:
     return not isinstance(try_parse_json(value), Mapping | list)
 
 
-def digest_scalars(value: Any) -> set[str]:
-    """Digest each scalar as text, because some services log 30 as "30", and true as "true"."""
-    return {digest_live_value(_format_scalar(scalar)) for _, scalar in _iter_scalars(value)}
+def hash_scalars(value: Any) -> set[str]:
+    """Hash each scalar as text, because some services log 30 as "30", and true as "true"."""
+    return {hash_shown_value(_format_scalar(scalar)) for _, scalar in _iter_scalars(value)}
 
 
-def digest_terms(value: Any) -> set[str]:
-    """Digest each scalar as lowercase text."""
-    return {digest_live_value(_format_scalar(scalar).lower()) for _, scalar in _iter_scalars(value)}
+def hash_terms(value: Any) -> set[str]:
+    """Hash each scalar as lowercase text."""
+    return {hash_shown_value(_format_scalar(scalar).lower()) for _, scalar in _iter_scalars(value)}
 
 
-def digest_names(value: Any) -> set[str]:
-    """Digest the terms and the keys of maps. Either can name an element, such as a tag."""
-    return digest_terms([value, [key for key, _ in iter_fields(value)]])
+def hash_names(value: Any) -> set[str]:
+    """Hash the terms and the keys of maps. Either can name an element, such as a tag."""
+    return hash_terms([value, [key for key, _ in iter_fields(value)]])
 
 
-def digest_policy_terms(value: Any, path: Path = ()) -> set[str]:
-    """Digest the terms of all policy statements in a value, which is at `path`."""
+def hash_policy_terms(value: Any, path: Path = ()) -> set[str]:
+    """Hash the terms of all policy statements in a value, which is at `path`."""
     terms = set()
     for steps, scalar in _iter_scalars(value, path):
         field = next((step for step in steps if step in _STATEMENT_FIELDS), "")
         if field and "Statement" in steps:
             text = normalize_account_principal(_format_scalar(scalar))
-            terms.add(digest_live_value(f"{field} {text}".lower()))
+            terms.add(hash_shown_value(f"{field} {text}".lower()))
     return terms
 
 

@@ -3,7 +3,7 @@
 `checker.py` finds each finding's resource (`locator.py`). If the comparison no longer reports the finding,
 `decision.py` runs these steps:
 
-1. Digest the sources of its expected value, to see whether a deploy changed them (`expectations.py`).
+1. Hash the sources of its expected value, to see whether a deploy changed them (`expectations.py`).
 2. Find its live value, and whether that changed (`live_values.py`).
 3. Check that the comparison had a known value to compare with (`proofs.py`).
 4. If so, name how the finding ended (`ends.py`). Otherwise it usually stays open.

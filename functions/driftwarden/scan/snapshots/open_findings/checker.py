@@ -48,7 +48,7 @@ class OpenFindingChecker:
     Args:
         scanner: The scanner of the stack.
         findings: From `FindingHistory.list_live_findings`, before the scan.
-        hasher: Hashes with the snapshot's key. Without a key, only the digests of redacted values are used.
+        hasher: Hashes with the snapshot's key. Without a key, only the hashes of redacted values are used.
         snapshot_id: Empty if the stack has no snapshot, and None if it could not be read.
 
     Attributes:
@@ -94,7 +94,7 @@ class OpenFindingChecker:
         for finding in self._findings.get(logical_id, ()):
             seen = finding.evidence.observation
             if seen is None or seen.parts is None:
-                continue  # Without digests of its value, it cannot be recognized later.
+                continue  # Without hashes of its value, it cannot be recognized later.
             if finding.is_confirmed and not finding.closure.remains_live:
                 path = remove_target(parse_path(finding.path))
                 found.append(OpenFinding(path=path, digests=seen.parts, expected=seen.expected))

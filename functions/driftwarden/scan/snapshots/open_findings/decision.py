@@ -1,6 +1,6 @@
 """Decides whether one finding of an earlier scan has ended.
 
-`before` and `now` have digests of the sources of its expected value, from its last report and from this scan.
+`before` and `now` have hashes of the sources of its expected value, from its last report and from this scan.
 A difference between them shows a deploy.
 """
 
@@ -36,7 +36,7 @@ from driftwarden.scan.snapshots.open_findings.live_values import (
     is_restored,
 )
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding, scan_without
-from driftwarden.scan.snapshots.origin import Change, find_origin
+from driftwarden.scan.snapshots.origin import ChangedValue, find_origin
 
 _UNDONE: Final = FindingEnd(FindingState.RESOLVED, "the edit was undone")
 
@@ -129,10 +129,10 @@ class FindingDecider:
         seen = finding.evidence.observation or Observation()
         live_hash = hash_live_value(self.hasher, result.record, live.path, live.value)
         is_undone = live.value is ABSENT or is_restored(seen, live, live_hash)
-        change = Change()
+        change = ChangedValue()
         if not is_undone:
             difference = Difference(path=live.path, live=live.value)
-            change = Change(is_critical=partial(self.rater.is_critical, result, difference))
+            change = ChangedValue(is_critical=partial(self.rater.is_critical, result, difference))
 
         if find_origin(change, evidence).is_deploy:
             return FindingEnd(FindingState.OVERWRITTEN)

@@ -6,7 +6,7 @@ Suppose that the template said 30, and someone set 60. The finding is:
 - DECLARED if the value stays 60 and a template now says so.
 - OVERWRITTEN if a deploy replaces the 60.
 
-`before` and `now` have digests of the template, from the finding's last report and from this scan: `declared`
+`before` and `now` have hashes of the template, from the finding's last report and from this scan: `declared`
 for its path (empty if undeclared), `deployment` for its whole resource, and `attachments` for the resources
 that add to it. A finding without a path reports a deleted resource.
 """
@@ -23,7 +23,7 @@ from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding
-from driftwarden.scan.snapshots.origin import Change, DeployEvidence, find_origin
+from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, find_origin
 
 _NOT_DRIFT: Final = FindingEnd(FindingState.RESOLVED, "the value is no longer considered drift")
 _RENUMBERED: Final = FindingEnd(FindingState.RESOLVED, "its masked path is now reported under another id")
@@ -93,6 +93,6 @@ def describe_end(case: UnreportedFinding, suppressions: Sequence[Suppression]) -
         return _NOT_DRIFT
 
     evidence = find_deploy_evidence(case.before, case.now, case.live, is_hidden=False)
-    if find_origin(Change(), evidence).is_deploy:
+    if find_origin(ChangedValue(), evidence).is_deploy:
         return FindingEnd(FindingState.OVERWRITTEN)
     return FindingEnd(FindingState.RESOLVED)

@@ -3,7 +3,7 @@
 The evidence also names the finding of the history that the difference continues, so that it keeps its age and
 does not alert again.
 
-Evidence has two sides. The expectation has digests of where the expected value came from. The observation has
+Evidence has two sides. The expectation has hashes of where the expected value came from. The observation has
 a keyed hash of the live value, which recognizes it even while it is masked.
 """
 
@@ -24,7 +24,7 @@ from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, digest_redacted
+from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, hash_redacted
 from driftwarden.scan.snapshots.open_findings.live_values import (
     check_live_value,
     get_stored_hash,
@@ -92,8 +92,8 @@ class EvidenceBuilder:
             seen = known.get(format_path(item.path))
             if seen is None or seen.lacks_details:
                 return False
-            # Release 0.6.0 stored no digest of the listing.
-            return seen.listed in ("", digest_redacted(addition.listed, self.scanner))
+            # Release 0.6.0 stored no hash of the listing.
+            return seen.listed in ("", hash_redacted(addition.listed, self.scanner))
 
         return replace(result, differences=tuple(item for item in result.differences if not is_known(item)))
 
@@ -209,10 +209,10 @@ class EvidenceBuilder:
         seen = replace(seen, hash=live_hash, expected_hash=expected_hash)
         addition = result.get_addition(item.path)
         if addition and addition.collection.describe:
-            listed = digest_redacted(addition.listed, self.scanner)
+            listed = hash_redacted(addition.listed, self.scanner)
             seen = replace(seen, listed=listed, lacks_details=addition.lacks_details)
 
-        # The next deploy could record such an edit as expected. These digests let a scan recognize it then.
+        # The next deploy could record such an edit as expected. These hashes let a scan recognize it then.
         may_be_absorbed = item.kind in (Kind.MODIFIED, Kind.UNDECLARED) or item.seen_as_drift
         if may_be_absorbed:
             summary = record_open_finding(masked_path, item, self._get_encoder(result))

@@ -1,9 +1,9 @@
 """Records where a finding's expected value came from, so that a later scan can tell why it ended.
 
-An expectation is a set of digests (short hashes), one for each source of the expected value. A finding stores
-one. When its difference disappears, the scan builds another and compares the two. For example, a timeout was
-edited from 30 to 60. If all digests are the same, 30 is still expected, so the edit was undone. If `declared`
-differs, the template changed, and may now say 60.
+An expectation is a set of hashes, one for each source of the expected value. A finding stores one. When its
+difference disappears, the scan builds another and compares the two. For example, a timeout was edited from 30
+to 60. If all hashes are the same, 30 is still expected, so the edit was undone. If `declared` differs, the
+template changed, and may now say 60.
 
 An attachment is another resource that adds to one of this resource's lists, as a policy does for a role.
 """
@@ -26,8 +26,8 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deployments import build_stamp
 from driftwarden.scan.snapshots.document import DeployStamp
-from driftwarden.secrets.digests import digest_declaration, digest_lasting_child, digest_value
-from driftwarden.state.acceptances import digest_scope
+from driftwarden.secrets.declaration_hashes import hash_declaration, hash_lasting_child, hash_value
+from driftwarden.state.acceptances import hash_scope
 
 
 class ExpectationBuilder:
@@ -47,24 +47,24 @@ class ExpectationBuilder:
         stamp, deployment = self._identify_deploy(record)
         attachments = ""
         if path:
-            attachments = self._digest_attachments(record, str(path[0]))
+            attachments = self._hash_attachments(record, str(path[0]))
         expectation = Expectation(
             # Is it still the same physical resource?
-            resource=digest_lasting_child(record, path) or digest_redacted(record.physical_id, self._scanner),
+            resource=hash_lasting_child(record, path) or hash_redacted(record.physical_id, self._scanner),
             # Did a deploy change this value, the resource, or its attachments?
-            declared=digest_declaration(record, path),
+            declared=hash_declaration(record, path),
             deployment=deployment,
             revision=stamp.revision,
             attachments=attachments,
             # Did cdkd record another live value after a deploy?
-            captured=digest_declaration(replace(record, properties=record.observed or {}), path),
+            captured=hash_declaration(replace(record, properties=record.cdkd_capture or {}), path),
             # Would an acceptance of the finding still apply?
-            acceptance_scope=digest_scope(record, path),
+            acceptance_scope=hash_scope(record, path),
             # Was the snapshot taken anew, for the whole stack or for this resource?
             snapshot=self._snapshot_id,
             identity=stamp.identity,
             # What could this scan compare?
-            has_capture=record.observed is not None,
+            has_capture=record.cdkd_capture is not None,
             has_hash=overlaps(path, result.resource.hashed_paths),
             ignores_undeclared=self._scanner.policy.undeclared == "ignore",
         )
@@ -84,15 +84,15 @@ class ExpectationBuilder:
         return dict(to_json_value(self._scanner.resolver.redactor.redact(found))) or None
 
     def _identify_deploy(self, record: ResourceState) -> tuple[DeployStamp, str]:
-        """Return a resource's stamp, and a digest of its declarations with the stack's tags."""
+        """Return a resource's stamp, and a hash of its declarations with the stack's tags."""
         if record.logical_id not in self._deployments:
             stamp = build_stamp(record, self._scanner.state.origin)
-            tags = digest_redacted(record.stack_tags, self._scanner)
-            self._deployments[record.logical_id] = stamp, digest_value([stamp.declarations, tags])
+            tags = hash_redacted(record.stack_tags, self._scanner)
+            self._deployments[record.logical_id] = stamp, hash_value([stamp.declarations, tags])
         return self._deployments[record.logical_id]
 
-    def _digest_attachments(self, record: ResourceState, name: str) -> str:
-        """Digest the attachments, from any stack, of the list or child collection `name`.
+    def _hash_attachments(self, record: ResourceState, name: str) -> str:
+        """Hash the attachments, from any stack, of the list or child collection `name`.
 
         Returns:
             "" if there are none. Nothing attaches to a property that is declared as a scalar or object.
@@ -102,7 +102,7 @@ class ExpectationBuilder:
         key = (record.logical_id, name)
         if key not in self._attachments:
             if attached := self._find_attachments(record, name):
-                self._attachments[key] = digest_redacted(attached, self._scanner)
+                self._attachments[key] = hash_redacted(attached, self._scanner)
             else:
                 self._attachments[key] = ""
         return self._attachments[key]
@@ -132,9 +132,9 @@ class ExpectationBuilder:
         return referrers
 
 
-def digest_redacted(value: Any, scanner: ResourceScanner) -> str:
-    """Digest a value for storage. Redact it first, or a secret could be guessed from the digest."""
-    return digest_value(to_json_value(scanner.resolver.redactor.redact(value)))
+def hash_redacted(value: Any, scanner: ResourceScanner) -> str:
+    """Hash a value for storage. Redact it first, or a secret could be guessed from the hash."""
+    return hash_value(to_json_value(scanner.resolver.redactor.redact(value)))
 
 
 def may_attach(other: ResourceState, record: ResourceState) -> bool:

@@ -1,7 +1,7 @@
 """Finds the live value at a finding's path, and tells whether it changed since the finding was reported.
 
-A finding stores two fingerprints of its value. The hash is of the real value, and needs the snapshot's key.
-The digest is of the value as a report shows it, so it says nothing about a masked one.
+A finding stores two fingerprints of its value. The unkeyed hash is of the real value, and needs the
+snapshot's key. The hash is of the value as a report shows it, so it says nothing about a masked one.
 
 A path can be masked too: `Tags.***` can stand for any tag, and only the hash tells which.
 """
@@ -21,8 +21,8 @@ from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.unknown_values import contains_unknown
-from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.value_hashes import hash_shown_value
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher, is_hashed
@@ -41,7 +41,7 @@ class LiveValue(NamedTuple):
 
     Attributes:
         value: ABSENT if there is none. UNKNOWN if it was not read, or is one of several masked entries.
-        is_changed: None if neither the finding's hash nor its digest can tell.
+        is_changed: None if neither the finding's keyed hash nor its unkeyed one can tell.
     """
 
     path: Path
@@ -111,19 +111,19 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
         return LiveValue(path, UNKNOWN, is_changed=None)
     if is_path_masked:
         # No entry has the hash, so the reported one is gone.
-        return _compare_digest(result, finding, path, ABSENT, hash_differs=has_usable_hash)
-    return _compare_digest(result, finding, path, values[path], hash_differs=has_usable_hash)
+        return _compare_shown_value(result, finding, path, ABSENT, hash_differs=has_usable_hash)
+    return _compare_shown_value(result, finding, path, values[path], hash_differs=has_usable_hash)
 
 
-def _compare_digest(
+def _compare_shown_value(
     result: ResourceScanResult, finding: TrackedFinding, path: Path, value: Any, *, hash_differs: bool
 ) -> LiveValue:
     """Compare a value that no hash identified with the finding's, in the form that a report shows."""
     shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
-    if MASK not in str(shown) and digest_live_value(shown) == (finding.revisions.current or finding).digest:
+    if MASK not in str(shown) and hash_shown_value(shown) == (finding.revisions.current or finding).digest:
         return LiveValue(path, value, is_changed=False)
 
-    # A finding leaves out the elements that other resources add, so its digest is not that of the list.
+    # A finding leaves out the elements that other resources add, so its hash is not that of the list.
     prop = get_property(finding.type, path)
     is_shared = value is not ABSENT and prop.schema_path in prop.rules.owned_by
     if not hash_differs and (MASK in str(shown) or is_shared):

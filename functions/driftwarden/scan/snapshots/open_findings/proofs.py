@@ -4,10 +4,8 @@
 NoEcho parameter, any live value matches.
 
 Terms:
-    expectation: Digests of the sources of the expected value. Equal digests mean the same expected value.
-    capture: The live values that cdkd or the snapshot recorded after a deploy, with any edit that was live.
+    expectation: Hashes of the sources of the expected value. Equal hashes mean the same expected value.
     hidden: A declared value that is unknown or masked.
-    gap: A value that the scan could not compare.
 """
 
 from __future__ import annotations
@@ -28,9 +26,9 @@ from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.capture import is_externally_managed
 from driftwarden.scan.snapshots.open_findings.expectations import may_attach
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue, get_enclosing_value
+from driftwarden.scan.snapshots.undeclared_values import is_externally_managed
 from driftwarden.secrets import MASK, resolve_baseline
 
 
@@ -64,7 +62,7 @@ class UnreportedFinding:
     def is_explained(self) -> bool:
         """Return whether a known expected value, a default or a comparison rule explains the live value.
 
-        An unknown value matches anything and a new capture matches itself, so neither explains anything.
+        An unknown value matches anything and a new read matches itself, so neither explains anything.
 
         The first case that applies decides:
 
@@ -91,7 +89,7 @@ class UnreportedFinding:
 
     @property
     def _is_captured_by_cdkd(self) -> bool:
-        return self.live.path[0] in (self.result.record.observed or ())
+        return self.live.path[0] in (self.result.record.cdkd_capture or ())
 
     def _has_same_expectation(self) -> bool:
         """Return whether the comparison used the expected value against which it reported the finding."""
@@ -100,11 +98,11 @@ class UnreportedFinding:
         if not self._can_compare_expectations() or before.declared != now.declared:
             return False
 
-        may_come_from_capture = (
+        may_come_from_earlier_read = (
             self.finding.evidence.from_snapshot or self._is_captured_by_cdkd or self.live.path == (CODE_HASH,)
         )
-        if may_come_from_capture:
-            return _has_same_capture(before, now)
+        if may_come_from_earlier_read:
+            return _has_same_earlier_read(before, now)
         return True
 
     def _was_compared_with_same_hash(self) -> bool:
@@ -151,7 +149,7 @@ class UnreportedFinding:
             return False
 
         def is_hidden(other: ResourceState) -> bool:
-            return _is_hidden(self._resolve(replace(other, observed=None)))
+            return _is_hidden(self._resolve(replace(other, cdkd_capture=None)))
 
         if not any(
             may_attach(other, record) and is_hidden(other) for other in scanner.state.records.values()
@@ -163,11 +161,11 @@ class UnreportedFinding:
 
     def _resolve(self, record: ResourceState) -> Properties:
         """Return a resource's resolved template, with the property names of cdkd's capture."""
-        template = replace(record, observed=None)
+        template = replace(record, cdkd_capture=None)
         values = resolve_baseline(template, self.scanner.state, self.scanner.resolver).values
-        if record.observed is None:
+        if record.cdkd_capture is None:
             return values
-        return align_template(record, values, record.observed)
+        return align_template(record, values, record.cdkd_capture)
 
 
 def scan_without(
@@ -184,8 +182,8 @@ def scan_without(
     return replace(scanner, state=state, context=context).scan_resource(records[record.logical_id])
 
 
-def _has_same_capture(before: Expectation, now: Expectation) -> bool:
-    """Return whether neither a deploy nor a new snapshot has renewed the capture."""
+def _has_same_earlier_read(before: Expectation, now: Expectation) -> bool:
+    """Return whether neither a deploy nor a new snapshot has renewed the expected value."""
     return (
         before.snapshot == now.snapshot
         and before.deployment == now.deployment

@@ -108,7 +108,7 @@ def test_matches_captured_source_when_template_has_none(
         resource_type="AWS::EC2::SecurityGroupIngress",
         physical_id=ID,
         properties={**HTTPS, "GroupId": GROUP, **template},
-        observed={**HTTPS, "GroupId": GROUP, **captured},
+        cdkd_capture={**HTTPS, "GroupId": GROUP, **captured},
     )
     access = ReadAccess(region="eu-west-1", clients=Clients(region="eu-west-1"), rate_limiter=RateLimiter())
     result = read_resource(record, access, {})

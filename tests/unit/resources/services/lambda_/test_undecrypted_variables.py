@@ -52,7 +52,7 @@ def scan_function(
         resource_type="AWS::Lambda::Function",
         physical_id="app",
         properties=properties,
-        observed=properties if observed else None,
+        cdkd_capture=properties if observed else None,
     )
     state = StackState(
         ref=StackRef("Shop", REGION),

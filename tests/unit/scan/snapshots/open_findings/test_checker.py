@@ -24,10 +24,10 @@ from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
 from driftwarden.findings.parts import Closure
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, digest_redacted
+from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, hash_redacted
 from driftwarden.scan.snapshots.open_findings.live_values import hash_live_value
 from driftwarden.scan.snapshots.open_findings.locator import ResourceLocator
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.declaration_hashes import hash_value
 from tests.support.scan.snapshots import (
     BY_OTHER_STACK,
     BY_RULE,
@@ -213,7 +213,7 @@ class TestOpenPaths:
             ({"seen": Observation(parts=()), "closure": Closure(remains_live=True)}, False),
         ],
     )
-    def test_only_a_confirmed_finding_with_digests_is_open(self, fields: Any, *, is_listed: bool) -> None:
+    def test_only_a_confirmed_finding_with_hashes_is_open(self, fields: Any, *, is_listed: bool) -> None:
         assert bool(create_checker(Scan({}, {}), build_finding(**fields)).list_open("It")) is is_listed
 
     @pytest.mark.parametrize(
@@ -282,7 +282,7 @@ class TestEvidence:
             ({"kind": Kind.TEMPLATE_MISMATCH, "seen_as_drift": True}, True),
         ],
     )
-    def test_only_an_edit_has_digests(self, fields: Any, *, has_parts: bool) -> None:
+    def test_only_an_edit_has_hashes(self, fields: Any, *, has_parts: bool) -> None:
         scan = Scan({}, {TIMEOUT: 60}).report(Difference(path=(TIMEOUT,), expected=30, live=60, **fields))
         seen = find_evidence(scan).observation
         assert (bool(seen.parts), seen.expected_hash) == (has_parts, self.hash(TIMEOUT, 30).hash)
@@ -356,7 +356,7 @@ class TestEvidence:
         finding = replace(finding, state=fields.get("state", FindingState.NEW))
         assert find_evidence(scan, finding).previous_key == key
 
-    def test_element_that_is_its_own_key_needs_no_digest(self) -> None:
+    def test_element_that_is_its_own_key_needs_no_hash(self) -> None:
         item = Difference(path=("ManagedPolicyArns",), expected=[], live=["extra"])
         scan = Scan(build_record({}, ROLE), {"ManagedPolicyArns": ["extra"]}).report(item)
         assert find_evidence(scan, build_finding("ManagedPolicyArns.extra", "***", type=ROLE)).previous_key
@@ -402,7 +402,7 @@ class TestExpectations:
         assert ExpectationBuilder(scan.scanner, "").select_references(record) == references
 
     def test_cdkds_capture_is_a_source(self) -> None:
-        scans = [Scan(build_record({}, observed={TIMEOUT: value}), {}) for value in (30, 60)]
+        scans = [Scan(build_record({}, cdkd_capture={TIMEOUT: value}), {}) for value in (30, 60)]
         first, second = (ExpectationBuilder(s.scanner, "").build(s.result, (TIMEOUT,)) for s in scans)
         assert first.captured != second.captured
 
@@ -428,7 +428,7 @@ class TestLocations:
     )
     def test_finding_follows_its_physical_id(self, ids: Any, stored: Any, expected: Any) -> None:
         first, *others = (build_record({}, name=name, physical_id=value) for name, value in ids.items())
-        finding = build_finding(before=stored and Expectation(resource=digest_value(stored)))
+        finding = build_finding(before=stored and Expectation(resource=hash_value(stored)))
         assert ResourceLocator(Scan(first, {}, siblings=others).scanner).find_resource(finding) == expected
 
     @pytest.mark.parametrize(
@@ -446,7 +446,7 @@ class TestLocations:
         for secret in ("planted-one", "planted-two"):
             scanner.resolver.redactor.add_no_echo(secret)
         identity = identify_resource(build_record({}, physical_id="planted-one"), StateOrigin(etag="1"))
-        before = Expectation(resource=digest_redacted(masked, scanner), identity=identity)
+        before = Expectation(resource=hash_redacted(masked, scanner), identity=identity)
         assert ResourceLocator(scanner).find_resource(build_finding(before=before)) == expected
 
     @pytest.mark.parametrize(

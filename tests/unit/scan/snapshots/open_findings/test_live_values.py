@@ -12,8 +12,8 @@ from driftwarden.core.errors import ReadError
 from driftwarden.core.evidence import Observation
 from driftwarden.core.findings import Gap, GapCause, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path
-from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.model import ConfirmedValue, Revisions
+from driftwarden.findings.value_hashes import hash_shown_value
 from driftwarden.scan.snapshots.open_findings.live_values import (
     LiveValue,
     check_live_value,
@@ -58,14 +58,14 @@ def test_hashes_are_comparable_under_the_same_key(first: str, second: str, *, ex
 
 
 @pytest.mark.parametrize(("value", "is_changed"), [(60, False), (90, True), (ABSENT, True), (UNKNOWN, None)])
-def test_digest_identifies_a_plain_value(value: Any, is_changed: Any) -> None:
+def test_hash_identifies_a_plain_value(value: Any, is_changed: Any) -> None:
     scan = Scan({}, {} if value is ABSENT else {TIMEOUT: value})
     assert check_live_value(scan.result, build_finding(), NO_KEY) == ((TIMEOUT,), value, is_changed)
 
 
 def test_confirmed_value_counts_before_a_pending_one() -> None:
     finding = build_finding(live=90)
-    value = ConfirmedValue(revision=1, level=finding.level, digest=digest_live_value(60), seen_at=NOW)
+    value = ConfirmedValue(revision=1, level=finding.level, digest=hash_shown_value(60), seen_at=NOW)
     finding = replace(finding, revisions=Revisions(number=1, values=(value,)))
     assert check_live_value(Scan({}, {TIMEOUT: 60}).result, finding, NO_KEY).is_known_unchanged
 
@@ -81,7 +81,7 @@ def test_only_the_hash_identifies_a_secret(live: str, hasher: Any, is_changed: A
 
 
 @pytest.mark.parametrize(("live", "is_changed"), [({"ManagedPolicyArns": ["a", "b"]}, None), ({}, True)])
-def test_digest_says_nothing_about_a_list_that_others_add_to(live: Any, is_changed: Any) -> None:
+def test_hash_says_nothing_about_a_list_that_others_add_to(live: Any, is_changed: Any) -> None:
     finding = build_finding("ManagedPolicyArns", ["a"], type=ROLE)
     scan = Scan(build_record({}, ROLE), live)
     assert check_live_value(scan.result, finding, NO_KEY).is_changed is is_changed

@@ -88,7 +88,7 @@ def test_undeclared_value_needs_the_same_expectation(changes: Any, fields: Any, 
 
 
 def test_new_capture_of_cdkd_explains_nothing() -> None:
-    scan = Scan(build_record({}, observed={TIMEOUT: 60}), {TIMEOUT: 60})
+    scan = Scan(build_record({}, cdkd_capture={TIMEOUT: 60}), {TIMEOUT: 60})
     assert not is_explained(scan, {"captured": "2"})
 
 
@@ -170,7 +170,7 @@ def test_default_can_be_a_part_of_its_property() -> None:
 def test_addition_has_an_owner_unless_it_matches_cdkds_capture(
     observed: Any, changes: Any, *, expected: bool
 ) -> None:
-    scan = Scan(build_record({}, observed=observed), {"Rules": 1})
+    scan = Scan(build_record({}, cdkd_capture=observed), {"Rules": 1})
     assert is_explained(scan, changes, "Rules", 1, kind=Kind.ADDITION) is expected
 
 

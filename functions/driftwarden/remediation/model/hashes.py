@@ -1,4 +1,4 @@
-"""Digests that detect changes between planning, approval and execution."""
+"""Hashes that detect changes between planning, approval and execution."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ from driftwarden.secrets import ResolvedBaseline, mask_value
 from driftwarden.secrets.findings import strip_fingerprints
 
 
-def compute_digest(value: Any) -> str:
+def compute_hash(value: Any) -> str:
     """Return the hex SHA-256 of a JSON value, ignoring key order."""
     return hashlib.sha256(_dump_canonical(to_json_value(value))).hexdigest()
 
 
-def compute_live_digest(
+def compute_live_hash(
     record: ResourceState, baseline: ResolvedBaseline, live: Properties, context: ComparisonContext
 ) -> str:
-    """Return a digest of the live properties, with secrets masked.
+    """Return a hash of the live properties, with secrets masked.
 
     Excludes what changes without an edit: service-written values, autoscaled values and list order.
     """
@@ -44,13 +44,13 @@ def compute_live_digest(
 
     skipped = rules.service_written.union(rules.schema.read_only, get_autoscaled_paths(record, context))
     masked = {key: mask_value((key,), value, baseline, record) for key, value in live.items()}
-    return compute_digest(_drop_volatile(masked, (), skipped))
+    return compute_hash(_drop_volatile(masked, (), skipped))
 
 
-def compute_values_digest(differences: Iterable[Difference]) -> str:
-    """Return a digest of the real paths and live values, ignoring list order. It can reveal a weak secret."""
+def compute_values_hash(differences: Iterable[Difference]) -> str:
+    """Return a hash of the real paths and live values, ignoring list order. It can reveal a weak secret."""
     values = [{"path": format_path(item.path), "live": item.live} for item in differences]
-    return compute_digest(_drop_volatile(values, (), frozenset()))
+    return compute_hash(_drop_volatile(values, (), frozenset()))
 
 
 def _is_owned(item: Any, owned: list[Any]) -> bool:

@@ -1,7 +1,7 @@
-"""Finds edits of undeclared values, by comparing a read with the capture of an earlier scan.
+"""Finds edits of undeclared values, by comparing a read with the snapshot of an earlier scan.
 
-The capture has the undeclared values that a resource had after its last deploy, with hashes in place of
-secrets. A mask in it matches any value, and a later read supplies the real one.
+The snapshot has hashes in place of secrets. A mask in it matches any value, and a later read supplies the
+real one.
 
 Harmless changes, such as a default that AWS filled in, are first merged into it. What still differs is an
 edit.
@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.explain import Decision, Verdict
+from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.compare.rules import get_root_context
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
@@ -25,17 +25,21 @@ from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.watched import WatchedValues
-from driftwarden.scan.snapshots.capture import get_template_values, is_captured_by_scanner, read_capture
-from driftwarden.scan.snapshots.capture_merge import CaptureMerger
+from driftwarden.scan.snapshots.undeclared_merge import UndeclaredMerger
+from driftwarden.scan.snapshots.undeclared_values import (
+    get_template_values,
+    is_outside_capture,
+    read_undeclared_values,
+)
 from driftwarden.secrets import MASK
 
 
-class CaptureComparison:
-    """Compares one read of a resource with the scanner's part of its capture.
+class UndeclaredComparison:
+    """Compares one read of a resource with the values that the snapshot has and cdkd's capture lacks.
 
     Args:
-        capture: The capture from the snapshot.
-        record: The resource's state. The properties that cdkd captured (`observed`) are skipped.
+        undeclared_values: The values from the snapshot.
+        record: The resource's state. The properties that cdkd captured are skipped.
         result: The comparison of `record` with its template and with cdkd's capture.
         encoder: Replaces secrets with hashes, and restores those that match a live value.
         context: The resource's stack.
@@ -44,7 +48,7 @@ class CaptureComparison:
 
     def __init__(
         self,
-        capture: Properties,
+        undeclared_values: Properties,
         record: ResourceState,
         result: ResourceScanResult,
         encoder: ValueEncoder,
@@ -52,16 +56,20 @@ class CaptureComparison:
         *,
         has_other_botocore: bool = False,
     ) -> None:
-        self._capture = capture
+        self._undeclared_values = undeclared_values
         self._record = record
         self._result = result
         self._encoder = encoder
         self._context = context
         self._has_other_botocore = has_other_botocore
-        self._stored = {name: value for name, value in capture.items() if name not in (record.observed or ())}
-        self._current = read_capture(result, record)
+        self._stored = {
+            name: value
+            for name, value in undeclared_values.items()
+            if name not in (record.cdkd_capture or ())
+        }
+        self._current = read_undeclared_values(result, record)
         root = get_root_context(record.resource_type)
-        merger = CaptureMerger(record, result.live or {}, encoder, context)
+        merger = UndeclaredMerger(record, result.live or {}, encoder, context)
         self._expected = merger.merge(root, self._stored, self._current, get_template_values(result, record))
         self._watched_names: set[str] = set()
         if result.watched:
@@ -79,7 +87,7 @@ class CaptureComparison:
             self._expected = replace_value(self._expected, (name,), merged)
 
     def iter_changes(self) -> Iterator[Difference]:
-        """Yield the differences from the capture. Their secrets are hashed."""
+        """Yield the differences from the snapshot. Their secrets are hashed."""
         if self._result.watched:
             yield from self._iter_watched_changes(self._result.watched)
         differing = iter_differing_paths(self._expected, self._current, ())
@@ -97,7 +105,7 @@ class CaptureComparison:
         # The comparison guesses whether a property without an expected value is a default. We know that it
         # was unset, and None tells it so.
         expected = dict.fromkeys(live) | expected
-        record = replace(self._record, observed=expected)
+        record = replace(self._record, cdkd_capture=expected)
         for item in find_differences(record, expected, live, self._context):
             if overlaps(item.path, paths):
                 before = item.expected
@@ -114,23 +122,27 @@ class CaptureComparison:
                 item = Difference(path=(name,), expected=expected, live=live, is_foreign=is_foreign)
                 yield self._encoder.encode_difference(item)
 
-    def iter_decisions(self, earlier: Properties) -> Iterator[Decision]:
-        """Yield a decision for each value that is as in the capture that an earlier scan stored."""
+    def iter_decisions(self, earlier: Properties) -> Iterator[PathDecision]:
+        """Yield a decision for each value that is as in the snapshot that an earlier scan stored."""
         for path in _iter_unchanged((), earlier, self._encoder.encode(self._current)):
-            yield Decision(path, Verdict.EQUAL, "The live value equals the one in the scanner's snapshot.")
+            yield PathDecision(
+                path, Verdict.EQUAL, "The live value equals the one in the scanner's snapshot."
+            )
 
-    def update_capture(self) -> dict[str, Any]:
-        """Return the capture with the values that became available, but none that `result` reports."""
+    def update_undeclared_values(self) -> dict[str, Any]:
+        """Return the stored values and those that became available, but none that `result` reports."""
         values = self._stored
         if self._expected != self._stored:
             values = self._encoder.encode(self._expected)
 
         for item in self._result.differences:
-            # A child or another stack's element is never compared with the capture.
+            # A child or another stack's element is never compared with the snapshot.
             is_foreign_element = item.parent is not None and item.is_expected and item.expected is ABSENT
             if item.kind is not Kind.ADDITION and not is_foreign_element:
                 values = self._exclude_reported(values, item)
-        captured_by_cdkd = {name: value for name, value in self._capture.items() if name not in self._stored}
+        captured_by_cdkd = {
+            name: value for name, value in self._undeclared_values.items() if name not in self._stored
+        }
         return captured_by_cdkd | values
 
     def _exclude_reported(self, values: dict[str, Any], item: Difference) -> Any:
@@ -142,7 +154,7 @@ class CaptureComparison:
         path: Path = self._result.mask_path(item.parent or item)
         while len(path) > 1 and not isinstance(get_value(values, path[:-1]), Mapping):
             path = path[:-1]
-        if not path or not is_captured_by_scanner(self._record, path):
+        if not path or not is_outside_capture(self._record, path):
             return values
 
         stored = get_value(self._stored, path)

@@ -1,7 +1,7 @@
 """Detect whether a deploy changed the declaration of a value.
 
-A scan stores a short hash (a digest) of the declared value, with its credentials masked. If a later scan
-computes another digest, the template has changed there.
+A scan stores a short hash of the declared value, with its credentials masked. If a later scan computes
+another hash, the template has changed there.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.secrets.references import MASK
 
 
-def digest_declaration(record: ResourceState, path: Path) -> str:
-    """Return a digest of the part of the template that determines the value at `path`.
+def hash_declaration(record: ResourceState, path: Path) -> str:
+    """Return a hash of the part of the template that determines the value at `path`.
 
     That is the declared value or element, or else what it derives from, such as `Code` for `CodeSha256`.
 
@@ -39,11 +39,11 @@ def digest_declaration(record: ResourceState, path: Path) -> str:
         declared = {key: record.properties[key] for key in sources if key in record.properties} or ABSENT
     if declared is ABSENT:
         return ""
-    return digest_value(declared)
+    return hash_value(declared)
 
 
-def digest_lasting_child(record: ResourceState, path: Path) -> str:
-    """Return a digest of the id of the child at `path` if that child outlives the resource, or else ""."""
+def hash_lasting_child(record: ResourceState, path: Path) -> str:
+    """Return a hash of the id of the child at `path` if that child outlives the resource, or else ""."""
     spec = get_declaration(record.resource_type)
     if not (spec and path):
         return ""
@@ -51,12 +51,12 @@ def digest_lasting_child(record: ResourceState, path: Path) -> str:
     if not (children and children.get_lasting_id):
         return ""
     if lasting_id := children.get_lasting_id(record.properties, path):
-        return digest_value([record.resource_type, lasting_id])
+        return hash_value([record.resource_type, lasting_id])
     return ""
 
 
 def mask_declaration(record: ResourceState, name: str) -> Any:
-    """Return a declared property, or ABSENT, without credentials that a digest exposes to guessing."""
+    """Return a declared property, or ABSENT, without credentials that a hash exposes to guessing."""
     declared = record.properties.get(name, ABSENT)
     spec = get_declaration(record.resource_type)
     # Masking could hide a change to a property from which another derives, such as `Code`, so skip it.
@@ -65,8 +65,8 @@ def mask_declaration(record: ResourceState, name: str) -> Any:
     return mask_credentials(declared, (name,), record.resource_type, lambda _: MASK)
 
 
-def digest_value(value: Any) -> str:
-    """Return a short digest of a JSON value that contains no secret."""
+def hash_value(value: Any) -> str:
+    """Return a short hash of a JSON value that contains no secret."""
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
 
 

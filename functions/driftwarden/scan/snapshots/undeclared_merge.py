@@ -27,7 +27,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
-from driftwarden.scan.snapshots.capture import is_externally_managed, is_object_list
+from driftwarden.scan.snapshots.undeclared_values import is_externally_managed, is_object_list
 from driftwarden.secrets.aliases import get_ignoring_case
 
 
@@ -39,7 +39,7 @@ class _Element(NamedTuple):
 
 
 @dataclass(frozen=True)
-class CaptureMerger:
+class UndeclaredMerger:
     """Merges the values of one resource. Some defaults depend on its other `live_properties`."""
 
     record: ResourceState

@@ -1,4 +1,4 @@
-"""Digests the live value of a finding, so that a later scan can tell whether it changed."""
+"""Hashes the live value of a finding, so that a later scan can tell whether it changed."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ from driftwarden.secrets.findings import strip_fingerprints
 
 def identify_value(finding: Finding) -> str:
     """Return the `TrackedFinding.digest` of a finding. The keyed hash tells masked values apart."""
-    digest = digest_live_value(finding.live)
+    value_hash = hash_shown_value(finding.live)
     if finding.is_masked:
         _, _, keyed_hash = finding.value_hash.partition(":")
-        digest += keyed_hash
-    return digest
+        value_hash += keyed_hash
+    return value_hash
 
 
-def has_redacted_value(digest: str, finding: Finding) -> bool:
+def has_redacted_value(value_hash: str, finding: Finding) -> bool:
     """Return whether a result of `identify_value` is of a value that looks like the finding's."""
-    return digest.startswith(digest_live_value(finding.live))
+    return value_hash.startswith(hash_shown_value(finding.live))
 
 
-def digest_live_value(value: Any) -> str:
-    """Digest a redacted value. The expected value has no part in it, so a deploy cannot change a finding."""
+def hash_shown_value(value: Any) -> str:
+    """Hash a redacted value. The expected value has no part in it, so a deploy cannot change a finding."""
     text = strip_fingerprints(json.dumps(to_json_value(value), sort_keys=True))
     return hashlib.sha256(text.encode()).hexdigest()[:32]

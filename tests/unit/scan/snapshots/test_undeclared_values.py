@@ -1,4 +1,4 @@
-"""Undeclared values are compared with the capture of the last deployment, for both sources."""
+"""Undeclared values are compared with the snapshot of the last deployment, for both sources."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class TestListElements:
         assert bucket.scan(lifecycle(TIDY | {"ExpirationInDays": 1}, LOGS)) == bucket.scan() == [RULES]
         assert bucket.scan(lifecycle(TIDY, LOGS)) == []
 
-    def test_finding_shows_the_captured_element(self) -> None:
+    def test_finding_shows_the_stored_element(self) -> None:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS, MAIL))
         rule.scan(targets(MAIL, JOBS | NO_RETRIES))
         (item,) = rule.differences
@@ -161,14 +161,14 @@ class TestDeployments:
         function.deploy({"Timeout": 5}, function.live)
         assert function.scan() == ["Handler"]
 
-    def test_edit_that_is_reported_at_the_first_scan_is_not_captured(self) -> None:
+    def test_edit_that_is_reported_at_the_first_scan_is_not_stored(self) -> None:
         record = make_record("Events::Rule", targets(JOBS))
         rule = WatchedResource("cloudformation", record, targets(JOBS | NO_RETRIES, MAIL))
         assert rule.scan() == ["Targets"]
         assert rule.scan(targets(JOBS | FILLED_IN)) == []
         assert rule.scan(targets(JOBS | NO_RETRIES)) == ["Targets"]
 
-    def test_failed_deployment_is_not_captured(self) -> None:
+    def test_failed_deployment_is_not_stored(self) -> None:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS))
         before, rule.is_stable = rule.snapshot, False
         rule.deploy(targets(MAIL), targets(MAIL | NO_RETRIES))
@@ -177,12 +177,12 @@ class TestDeployments:
         rule.deploy(targets(JOBS), targets(JOBS | NO_RETRIES))
         assert rule.scan() == ["Targets"]
 
-    def test_value_that_a_read_withholds_is_captured_later_and_then_kept(self) -> None:
+    def test_value_that_a_read_withholds_is_stored_later_and_then_kept(self) -> None:
         function = watch("cloudformation", "Lambda::Function", {}, {"Handler": UNKNOWN})
         assert function.scan({"Handler": "a.run"}) == function.scan({"Handler": UNKNOWN}) == []
         assert function.scan({"Handler": "b.run"}) == ["Handler"]
 
-    def test_list_that_is_unknown_for_one_scan_keeps_its_capture(self) -> None:
+    def test_list_that_is_unknown_for_one_scan_keeps_its_snapshot(self) -> None:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS), targets(JOBS | FILLED_IN))
         known, rule.record = rule.record, replace(rule.record, properties={"Targets": "{{unknown:List}}"})
         rule.scan()
@@ -235,7 +235,7 @@ class TestFieldsThatAppearLater:
 
     @both_sources
     @pytest.mark.parametrize(("captured", "found"), [(date(2025, 1, 1), []), (date(2025, 6, 1), ["Targets"])])
-    def test_field_is_an_edit_only_if_the_schemas_of_the_capture_knew_it(
+    def test_field_is_an_edit_only_if_the_schemas_of_the_snapshot_knew_it(
         self, source: str, captured: date, found: list[str], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         def was_known(kind: str, path: Any, day: date) -> bool:
@@ -269,7 +269,7 @@ class TestStoredValues:
         assert queue.snapshot.deployment
         reference = "{{resolve:secretsmanager:payroll}}"
         observed = {"Tags": [{"Key": "a", "Value": reference}], "RedrivePolicy": {reference: 1}}
-        forged = {"observed": observed, "absorbed_paths": (("Tags",), ("RedrivePolicy",))}
+        forged = {"undeclared_values": observed, "absorbed_paths": (("Tags",), ("RedrivePolicy",))}
         deployment = queue.snapshot.deployment.model_copy(update=forged)
         queue.snapshot = queue.snapshot.model_copy(update={"deployment": deployment})
         requested: list[str] = []
@@ -286,8 +286,8 @@ class TestStoredValues:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS), targets(JOBS | FILLED_IN))
         before = rule.snapshot
         for name in (
-            "snapshots.capture_comparison.find_differences",
-            "snapshots.capture_merge.ResourceDiffer",
+            "snapshots.undeclared_comparison.find_differences",
+            "snapshots.undeclared_merge.ResourceDiffer",
             "resource.hashing.mask_value",
         ):
             monkeypatch.setattr(f"driftwarden.scan.{name}", None)
@@ -316,7 +316,7 @@ class TestReadFormats:
             ({"*": 1}, []),
         ],
     )
-    def test_only_properties_with_a_new_number_are_captured_again(
+    def test_only_properties_with_a_new_number_are_stored_again(
         self, formats: dict[str, int], raised: dict[str, int], reported: list[str], is_deployed: bool
     ) -> None:
         schedule = watch("cloudformation", "Scheduler::Schedule", {"Name": "jobs"}, self.BEFORE)
@@ -384,13 +384,13 @@ class TestDecisions:
         assert bucket.explain() == {"LifecycleConfiguration": "equal"}
         assert bucket.explain(lifecycle(TIDY | {"ExpirationInDays": 1})) == {RULES: "drift"}
 
-    def test_undeclared_field_is_unchecked_until_an_earlier_scan_captured_it(self) -> None:
+    def test_undeclared_field_is_unchecked_until_an_earlier_scan_stored_it(self) -> None:
         record = make_record("S3::Bucket", lifecycle(TIDY))
         bucket = WatchedResource("cloudformation", record, lifecycle(TIDY | {"ExpirationInDays": 1}))
         assert bucket.explain()[self.EXPIRY] == "not checked"
         assert set(bucket.explain().values()) <= {"equal", "explained"}
 
-    def test_field_that_the_capture_does_not_hold_stays_unchecked(self) -> None:
+    def test_field_that_the_snapshot_does_not_hold_stays_unchecked(self) -> None:
         queue = watch("cloudformation", "SQS::Queue", {"DelaySeconds": 5}, {"DelaySeconds": 5, "Old": 1})
         decisions = queue.explain({"DelaySeconds": 5, "Old": 1, "New": 2})
         assert decisions == {"DelaySeconds": "equal", "Old": "equal", "New": "not checked"}

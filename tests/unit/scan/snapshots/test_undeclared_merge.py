@@ -1,4 +1,4 @@
-"""Which live values are captured, and which of their changes are no edit."""
+"""Which live values are stored, and which of their changes are no edit."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from driftwarden.compare.rules import get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import UNKNOWN
-from driftwarden.scan.snapshots.capture import read_capture
-from driftwarden.scan.snapshots.capture_comparison import CaptureComparison
-from driftwarden.scan.snapshots.capture_merge import CaptureMerger
+from driftwarden.scan.snapshots.undeclared_comparison import UndeclaredComparison
+from driftwarden.scan.snapshots.undeclared_merge import UndeclaredMerger
+from driftwarden.scan.snapshots.undeclared_values import read_undeclared_values
 from tests.support.scan.snapshots import (
     BUCKET,
     BY_OTHER_STACK,
@@ -40,7 +40,7 @@ def list_attributes(**values: str) -> dict[str, Any]:
     ("record", "live", "captured"),
     [
         (build_record({"A": 1}), {"A": 1, "B": 2, "Arn": "a", **TAGS}, {"B": 2}),
-        (build_record({}, observed={"A": 1}), {"A": 1, "B": 2}, {"B": 2}),
+        (build_record({}, cdkd_capture={"A": 1}), {"A": 1, "B": 2}, {"B": 2}),
         (build_record({"A": POLICY}), {"A": POLICY | {"Id": "a"}}, {}),
         (build_record({"A": 1, "B": UNKNOWN}), {"A": UNKNOWN, "B": 1}, {"A": UNKNOWN, "B": UNKNOWN}),
         (build_record({"A": {"b": 1}, "B": "{}"}), {"A": "{}", "B": {"c": 1}}, {}),
@@ -60,10 +60,10 @@ def list_attributes(**values: str) -> dict[str, Any]:
         ),
     ],
 )
-def test_capture_has_the_editable_values_that_no_template_determines(
+def test_snapshot_has_the_editable_values_that_no_template_determines(
     record: Any, live: Any, captured: Any
 ) -> None:
-    assert read_capture(Scan(record, {}).change(live=live).result, record) == captured
+    assert read_undeclared_values(Scan(record, {}).change(live=live).result, record) == captured
 
 
 @pytest.mark.parametrize(
@@ -116,12 +116,12 @@ def test_change_is_adopted_only_if_no_person_made_it_or_the_template_judges_it(
     kind: str, declared: Any, stored: Any, live: Any, *, is_adopted: bool
 ) -> None:
     scan = Scan(build_record(declared, kind), {})
-    merger = CaptureMerger(scan.record, live, scan.encoder, scan.scanner.context)
+    merger = UndeclaredMerger(scan.record, live, scan.encoder, scan.scanner.context)
     assert merger.merge(get_root_context(kind), stored, live, declared) == (live if is_adopted else stored)
 
 
-def compare(scan: Scan, capture: Any) -> CaptureComparison:
-    return CaptureComparison(capture, scan.record, scan.result, scan.encoder, scan.scanner.context)
+def compare(scan: Scan, stored: Any) -> UndeclaredComparison:
+    return UndeclaredComparison(stored, scan.record, scan.result, scan.encoder, scan.scanner.context)
 
 
 @pytest.mark.parametrize(
@@ -156,7 +156,9 @@ def test_reported_value_never_becomes_expected(
     by_cdkd: Any, live: Any, item: Difference, expected: Any
 ) -> None:
     assert (
-        compare(Scan(build_record({}, observed=by_cdkd), live).report(item), {"A": 1}).update_capture()
+        compare(
+            Scan(build_record({}, cdkd_capture=by_cdkd), live).report(item), {"A": 1}
+        ).update_undeclared_values()
         == expected
     )
 

@@ -1,11 +1,9 @@
-"""Selects the live values to capture: those that a person can edit and that no template declares.
+"""Selects the live values for a snapshot: those that a person can edit and that no template declares.
 
-A capture is a record of such values after a deploy. For example, if a queue's template has only
-`DelaySeconds`, the capture has its `MaximumMessageSize`, but not its `Arn`, which AWS sets.
-`capture_comparison.py` compares later reads with it.
+For example, if a queue's template has only `DelaySeconds`, the snapshot has its `MaximumMessageSize`, but not
+its `Arn`, which AWS sets. `undeclared_comparison.py` compares later reads with it.
 
-cdkd keeps a capture of its own in its state (`record.observed`). The scanner captures the rest: the
-properties that cdkd's capture lacks, or all properties of a CloudFormation resource.
+The properties that cdkd's capture has are left out.
 """
 
 from __future__ import annotations
@@ -27,10 +25,10 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
 
 
-def read_capture(result: ResourceScanResult, record: ResourceState) -> dict[str, Any]:
+def read_undeclared_values(result: ResourceScanResult, record: ResourceState) -> dict[str, Any]:
     """Return the live values that neither the template nor cdkd's capture records, including secrets."""
     declared = get_template_values(result, record)
-    captured = record.observed or {}
+    captured = record.cdkd_capture or {}
     root = get_root_context(record.resource_type)
     values = {}
     for name, value in (result.live or {}).items():
@@ -60,13 +58,13 @@ def get_template_values(result: ResourceScanResult, record: ResourceState) -> Pr
     return {alias: declared[name] for alias, name in aliases.items()} | declared
 
 
-def drop_declared(captured: Properties, declared: Properties) -> dict[str, Any]:
-    """Return `captured` without the values that the template determines.
+def drop_declared(values: Properties, declared: Properties) -> dict[str, Any]:
+    """Return `values` without the values that the template determines.
 
     A value that was not read, or whose declared text is unknown, becomes UNKNOWN.
     """
     remaining: dict[str, Any] = {}
-    for name, value in captured.items():
+    for name, value in values.items():
         template = get_ignoring_case(declared, name)
         if isinstance(value, Mapping) and isinstance(template, Mapping):
             remaining[name] = drop_declared(value, template)
@@ -100,7 +98,7 @@ def is_externally_managed(prop: PropertyContext) -> bool:
 def _drop_managed(parent: PropertyContext, values: Properties, declared: Any) -> dict[str, Any]:
     """Drop the values that AWS or other resources change, and the tags.
 
-    Tags have no defaults, so an added one is found without a capture. A list in which the template declares
+    Tags have no defaults, so an added one is found without a snapshot. A list in which the template declares
     objects is kept even if other resources add to it, so that the undeclared fields of those objects are
     watched.
     """
@@ -124,9 +122,9 @@ def is_object_list(value: Any) -> bool:
     return isinstance(value, list) and any(isinstance(item, Mapping) for item in value)
 
 
-def is_captured_by_scanner(record: ResourceState, path: Path) -> bool:
-    """Return whether the scanner, rather than cdkd, captures a path."""
-    return path[0] not in (record.observed or ())
+def is_outside_capture(record: ResourceState, path: Path) -> bool:
+    """Return whether cdkd's capture lacks a path's property, or there is no capture."""
+    return path[0] not in (record.cdkd_capture or ())
 
 
 def is_declared(record: ResourceState, path: Path) -> bool:

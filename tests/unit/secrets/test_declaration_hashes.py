@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.core.model import Path, ResourceState
-from driftwarden.secrets.digests import digest_declaration, digest_value
+from driftwarden.secrets.declaration_hashes import hash_declaration, hash_value
 from tests.support.secrets.builders import build_record
 from tests.support.tables import table
 
@@ -32,8 +32,8 @@ CODE = {"ZipFile": "password=Vb27kQe90sLm4431"}
         "other credential": (make_function(Password="guessable"), ("Password",), "***"),
     },
 )
-def test_digest_covers_the_declared_part(record: ResourceState, path: Path, declared: Any) -> None:
-    assert digest_declaration(record, path) == digest_value(declared)
+def test_hash_covers_the_declared_part(record: ResourceState, path: Path, declared: Any) -> None:
+    assert hash_declaration(record, path) == hash_value(declared)
 
 
 @table(
@@ -46,5 +46,5 @@ def test_digest_covers_the_declared_part(record: ResourceState, path: Path, decl
         "unknown type": (build_record({}), ("A",)),
     },
 )
-def test_undeclared_value_has_no_digest(record: ResourceState, path: Path) -> None:
-    assert digest_declaration(record, path) == ""
+def test_undeclared_value_has_no_hash(record: ResourceState, path: Path) -> None:
+    assert hash_declaration(record, path) == ""

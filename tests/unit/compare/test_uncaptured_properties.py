@@ -19,7 +19,7 @@ ADMIN = ["arn:aws:iam::aws:policy/AdministratorAccess"]
 
 
 @pytest.mark.parametrize("captured", [[], {}, None])
-def test_value_in_property_observed_empty_is_undeclared(diff: Diff, captured: Any) -> None:
+def test_value_in_property_captured_empty_is_undeclared(diff: Diff, captured: Any) -> None:
     result = diff(
         "AWS::IAM::Role", {}, {"ManagedPolicyArns": ADMIN}, observed={"ManagedPolicyArns": captured}
     )
@@ -34,7 +34,7 @@ def test_value_in_declared_empty_list_is_drift(diff: Diff) -> None:
     assert result.undeclared == ()
 
 
-def test_change_to_observed_undeclared_property_is_drift(diff: Diff) -> None:
+def test_change_to_captured_undeclared_property_is_drift(diff: Diff) -> None:
     for before in ("", "text", 0, False):
         observed = {"Description": before}
         assert diff("AWS::IAM::Role", {}, {"Description": "edited"}, observed=observed).changes
@@ -57,7 +57,7 @@ def test_new_tags_and_policies_are_undeclared(diff: Diff) -> None:
     assert all(change.expected is ABSENT for change in result.undeclared)
 
 
-def test_other_unobserved_properties_are_ignored(diff: Diff) -> None:
+def test_other_uncaptured_properties_are_ignored(diff: Diff) -> None:
     logging = {"IncludeDetail": "NONE", "Level": "OFF"}
     live = {"Name": "bus", "LogConfig": logging, "Tags": [{"Key": "aws:x", "Value": "y"}]}
     assert diff("AWS::Events::EventBus", {}, live, observed={"Name": "bus"}).undeclared == ()
@@ -71,7 +71,7 @@ def test_policy_set_by_sibling_is_ignored(diff: Diff, make_sibling: MakeSibling)
 
 
 class TestTemplateBaseline:
-    """Without an observed baseline, only values that cannot be AWS defaults are reported."""
+    """Without a capture, only values that cannot be AWS defaults are reported."""
 
     @pytest.mark.parametrize(
         ("kind", "live"),
@@ -186,7 +186,7 @@ class TestTemplateBaseline:
         assert [change.path for change in result.undeclared] == [path]
 
 
-class TestDeclaredButNotObserved:
+class TestDeclaredButNotCaptured:
     """Properties missing from the observed baseline are compared with the template."""
 
     def test_difference_from_template_is_drift(self, diff: Diff) -> None:
