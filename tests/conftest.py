@@ -17,7 +17,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
-from driftwarden.fleet.region_cache import CACHE_ENV_VAR
+from driftwarden.fleet.region_search import CACHE_ENV_VAR
 from driftwarden.scan.read import quotas, scheduler
 
 # Let a failed assertion in a harness show its values. This must precede the first import of a harness.

@@ -1,37 +1,50 @@
 """The discovery step of a fleet run: it updates the inventory of stacks, and requests the due scans.
 
 A stack is left out if the rule file excludes it, or if another scanner has precedence for it.
+
+Only discovery applies an exclusion, and only once its announcement is queued. An exclusion that is added and
+removed between two runs therefore stops no scan.
+
+The scanner's events are written to S3, where the state machine reads them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.listings import FleetListing, collect_listings, load_inventory, resolve_sources
 from coordinate_fleet.precedence import Precedence
 from coordinate_fleet.problems import track_discovery
-from coordinate_fleet.rule_file import record_rule_file
-from coordinate_fleet.scan_events import write_scan_events
-from coordinate_fleet.schedule import group_scans, plan_scans
+from coordinate_fleet.schedule import DueScan, compute_deadline, group_scans, plan_scans
 from coordinate_fleet.sender import FleetSender
 from coordinate_fleet.unmanaged import PlaceholderPlanner
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.fleet.alert_state import locate_alert_state
+from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
 from driftwarden.fleet.discovery import InventoryChanges, refresh_inventory
-from driftwarden.fleet.inventory import FleetMember, MemberAccounts, StackInventory
+from driftwarden.fleet.inventory import FleetMember, MemberAccounts, StackInventory, build_scan_request
 from driftwarden.fleet.listing import StackListing
 from driftwarden.fleet.sources import StateSource
 from driftwarden.notifications.updates import list_updates
-from driftwarden.reports.storage.keys import build_fleet_key
-from runtime.function import log_error, logger
+from driftwarden.reports.display import format_levels
+from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.evaluate.rule_changes import ExclusionExtent, RuleChangeRecorder
+from driftwarden.state.control import open_control_store
+from runtime.function import log_error, logger, redactor
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +69,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     previous, corruption = load_inventory(bucket, event.name)
     listed = collect_listings(event, environment, previous)
     precedence = _build_precedence(event, environment, listed.accounts)
-    rules = record_rule_file(event, environment)
+    rules = _record_rule_file(event, environment)
     changes = _compare_with_previous(event, listed, previous, precedence, _choose_settings(rules, previous))
 
     planner = PlaceholderPlanner(event, bucket, listed.stacks, previous, changes.inventory)
@@ -73,7 +86,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
 
     account_count = len({member.account for member in changes.discovered})
     groups = group_scans(event, due, account_count)
-    group_list_key = write_scan_events(bucket, event, groups)
+    group_list_key = _write_scan_events(bucket, event, groups)
 
     _store_problems(event, environment, changes, corruption)
     # Saved last, so that the next run finds the same removed stacks if their notices were lost.
@@ -183,3 +196,71 @@ def _omit_skipped(
         if not is_skipped and not find_exclusion(exclusions, stack):
             refs.append(stack.ref)
     return replace(listing, refs=refs)
+
+
+def _record_rule_file(event: FleetEvent, environment: FleetEnvironment) -> RuleRecord | None:
+    """Record the file's changes and return its record, or None if it could not be read or recorded."""
+    if not environment.control_bucket:
+        return None
+    recorder = RuleChangeRecorder(
+        bucket=environment.bucket,
+        control=open_control_store(get_default_clients(), environment.control_bucket),
+        corrupt_prefix=build_fleet_key(event.name, "replaced/"),
+        rate_exclusion=partial(_rate_exclusion, event, environment),
+        redactor=redactor,
+        now=datetime.now(UTC),
+    )
+    try:
+        return recorder.record(recorder.control.load_rule_file()).record
+    except DriftwardenError as error:
+        logger.error("The next run checks the exclusions again: %s", error)
+        return None
+
+
+def _rate_exclusion(
+    event: FleetEvent, environment: FleetEnvironment, exclusion: Exclusion
+) -> ExclusionExtent:
+    """Return the severity of a new exclusion, and the stacks that it covers in any fleet."""
+    results = StoredResults(environment.bucket)
+    precedence = Precedence(event.listed_stacks, (), environment.own_account)
+    stacks = [s for s in results.modified if exclusion.matches(s) and not precedence.skips(s, None, "")]
+    rows = results.collect_rows(stacks, (), datetime.now(UTC), MAX_BYTES_PER_ACCOUNT)
+    rows = [row for row in rows if not row.destroyed_at]
+    levels = [finding.severity for row in rows for finding in row.findings]
+    # A history that could not be read may have a critical finding.
+    is_critical = SeverityLevel.CRITICAL in levels or not all(row.updated_at for row in rows)
+    counts = format_levels(levels) or "none"
+    sentence = f"Scanned stacks that it covers: {len(rows):,}. Open findings: {counts}."
+    level = SeverityLevel.CRITICAL if is_critical else SeverityLevel.HIGH
+    return ExclusionExtent(level, sentence, [row.stack_id for row in rows])
+
+
+def _write_scan_events(bucket: ReportBucket, event: FleetEvent, groups: Sequence[Sequence[DueScan]]) -> str:
+    """Write a file of scan events for each group, and return the key of their list.
+
+    Each line of the list has the `bucket`, the file's `key` and the prefix for the `results`.
+    """
+    build_key = partial(build_run_key, event.name, event.run)
+    deadline = compute_deadline(event)
+    stacks = [build_stack_path(scan.member.stack_id) for group in groups for scan in group]
+    bucket.put(build_key("requested.json"), dumps({"deadline": deadline, "stacks": stacks}))
+
+    def write_group(number: int) -> dict[str, Any]:
+        group = groups[number]
+        folder = f"{group[0].member.account}/{number}"
+        scans = []
+        for scan in group:
+            request: dict[str, Any] = build_scan_request(event.name, scan.member.stack_id)
+            request["deadline"] = deadline
+            if scan.services:
+                request["services"] = scan.services
+            scans.append(request)
+        key = _put_lines(bucket, build_key(f"{folder}/stacks.jsonl"), scans)
+        return {"bucket": bucket.name, "key": key, "results": build_key(f"{folder}/results")}
+
+    return _put_lines(bucket, build_key("regions.jsonl"), map_concurrently(write_group, range(len(groups))))
+
+
+def _put_lines(bucket: ReportBucket, key: str, items: Iterable[dict[str, Any]]) -> str:
+    bucket.put(key, b"".join(dumps(item) + b"\n" for item in items), "application/jsonl")
+    return key

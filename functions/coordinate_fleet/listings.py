@@ -10,32 +10,37 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from pydantic import TypeAdapter
 
 from coordinate_fleet.clients import create_discovery_clients, create_organization_clients
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
-from coordinate_fleet.event_history import read_event_history
 from coordinate_fleet.problems import redact_message
+from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, PublishError, summarize_error
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.timestamps import Window, format_timestamp
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.fleet.inventory import MemberAccounts, StackInventory
+from driftwarden.fleet.inventory import MemberAccounts, StackInventory, interleave
 from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, list_source_stacks, omit_invalid
+from driftwarden.fleet.marks import read_marks
 from driftwarden.fleet.member_accounts import refresh_accounts
 from driftwarden.fleet.organization import list_member_roles
-from driftwarden.fleet.sources import StateSource, build_fleet_sources
+from driftwarden.fleet.sources import FleetDefinition, StateSource, build_fleet_sources
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY, build_fleet_key, build_run_key
 from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.cloudtrail.event_history import EventHistory, Record
+from driftwarden.scan.cloudtrail.event_sources import get_event_region
 from driftwarden.scan.cloudtrail.marks import RegionMarks
+from driftwarden.unmanaged.creations import join_windows, list_creations
 from runtime.function import logger, redactor
 
 _LISTING_SECONDS: Final = 240
@@ -46,6 +51,9 @@ discovery a third of Lambda's timeout."""
 _ACCOUNTS_PER_SHARD: Final = 25
 _MAX_SHARDS: Final = 40
 """The concurrency limit of an inline Map state."""
+
+_MAX_HISTORY_READERS: Final = 128
+"""They mostly wait for the quota of their own account and region."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +71,11 @@ class FleetListing:
     accounts: MemberAccounts
     stacks: Mapping[StateSource, StackListing]
     marks: Sequence[RegionMarks]
+
+
+class _Location(NamedTuple):
+    account: str
+    region: str
 
 
 def store_accounts(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
@@ -192,7 +205,7 @@ def _read_shard(event: FleetEvent, sources: Sequence[StateSource], previous: Sta
     if not event.settings.is_frequent:
         return _Shard(listings, marks=[])
     found = dict(zip(sources, listings, strict=True))
-    return _Shard(listings, read_event_history(event, found, previous, deadline))
+    return _Shard(listings, _read_event_history(event, found, previous, deadline))
 
 
 def _select_shard(sources: Sequence[StateSource], event: FleetEvent, shard: int) -> Sequence[StateSource]:
@@ -210,3 +223,43 @@ def _load_accounts(bucket: ReportBucket, event: FleetEvent) -> MemberAccounts:
             f"s3://{bucket.name}/{key} is missing or unreadable. Start a new run of the fleet."
         )
     return MemberAccounts.model_validate_json(body)
+
+
+def _read_event_history(
+    event: FleetEvent, listings: Mapping[StateSource, StackListing], previous: StackInventory, deadline: float
+) -> list[RegionMarks]:
+    """Read the event history of each region that has stacks, and of those that log global services."""
+    timeout = deadline - time.monotonic()
+    fleet = FleetDefinition.model_validate(event.fleet)
+    stored = {(m.account, m.region): m for m in previous.marks}
+    clients = {s.account: create_discovery_clients(s.role_arn, event.name, timeout) for s in listings}
+    # A key in a state bucket can name a region that does not exist, so only known regions are read. A stack
+    # in any other region has no marks, and gets a full scan.
+    known = set(get_default_clients().list_known_regions("cloudtrail"))
+    places: set[_Location] = set()
+    for source, listing in listings.items():
+        global_regions = previous.global_regions.get(source.account, ())
+        for region in known.intersection(ref.region for ref in listing.refs):
+            names = (region, get_event_region("AWS::IAM::Role", region), *global_regions)
+            places.update(_Location(source.account, name) for name in names)
+
+    def read_region(place: _Location) -> RegionMarks:
+        windows: set[Window] = set()
+        is_global_only = not fleet.selects_region(place.region)
+
+        def note_creations(record: Record) -> None:
+            if fleet.reports_unmanaged:
+                windows.update(item.window for item in list_creations(record, is_global_only=is_global_only))
+
+        marks = read_marks(
+            EventHistory(clients[place.account], deadline), *place, stored.get(place), note_creations
+        )
+        with suppress(DriftwardenError):  # Lambda allows 1,024 file descriptors.
+            clients[place.account].retrying_client("cloudtrail", place.region).close()
+        return marks.model_copy(
+            update={"problem": redact_message(marks.problem), "creations": join_windows(windows)}
+        )
+
+    return map_concurrently(
+        read_region, interleave(sorted(places), lambda place: place.account), _MAX_HISTORY_READERS
+    )

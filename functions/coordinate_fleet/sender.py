@@ -5,28 +5,31 @@ The caller chooses the stacks, gets their updates from `FleetSender.stacks`, and
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from functools import cache, lru_cache, partial
+from itertools import chain
 from typing import Final, TypeVar
 
 from coordinate_fleet.event import FleetEnvironment
-from coordinate_fleet.stack_updates import StackUpdateLoader
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.sent import Incident
 from driftwarden.findings.store import StoredRecord, load_history, locate_record
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.notifications.causes import Hold, Update
-from driftwarden.notifications.context import StoredReport
+from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.notifications.situation import Situation
+from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key, build_stack_path
 from runtime.function import log_error, logger
@@ -35,6 +38,9 @@ from runtime.metrics import report_missing_subscriber
 _CACHED_HISTORIES: Final = 128
 """A larger delivery loads a history again to show or record it, instead of keeping them all in memory."""
 R = TypeVar("R", bound=FactRecord)
+
+_OWNERS_PER_ACCOUNT: Final = 200
+"""An account could otherwise cause any number of requests by inventing owner tags."""
 
 
 class FleetSender:
@@ -163,3 +169,70 @@ class FleetSender:
         report_missing_subscriber([outcome], self._context.deployment)
         self.errors += outcome.failures
         return outcome
+
+
+class StackUpdateLoader:
+    """Lists the updates of each stack at most once in a delivery.
+
+    Attributes:
+        attempted: The stacks that were passed to `load_updates`.
+        unreadable: Those for which it failed. The redacted error goes to `add_error`.
+        conclusive: Those whose history can show that a finding has ended.
+        incidents: The pager's incidents that a history keeps, because the fleet could not save them.
+    """
+
+    def __init__(
+        self,
+        inventory: StackInventory,
+        context: SenderContext,
+        has_topic: Callable[[str], bool],
+        now: str,
+        add_error: Callable[[str], None],
+    ) -> None:
+        self._context = context
+        self._has_topic = has_topic
+        self._now = now
+        self._add_error = add_error
+        members = (*inventory.members, *inventory.destroyed)
+        self._owners_in_fleet = {member.stack_id: member.owner for member in members}
+        self._owners_by_account: dict[str, set[str]] = defaultdict(set)
+
+        self.attempted: set[StackId] = set()
+        self.unreadable: set[StackId] = set()
+        self.conclusive: set[StackId] = set()
+        self.incidents: dict[StackId, dict[str, Incident]] = {}
+
+    def find_owner(self, stack: StackId, owner: str) -> str:
+        """Return whose topic gets the alerts of a stack with this stored owner; "" for the shared one."""
+        owner = owner or self._owners_in_fleet.get(stack, "")
+        known = self._owners_by_account[stack.account]
+        if len(known) < _OWNERS_PER_ACCOUNT:
+            known.add(owner)
+        if owner in known and self._has_topic(owner):
+            return owner
+        return ""
+
+    def load_updates(self, stacks: Iterable[StackId]) -> list[Update]:
+        """Return the updates of the stacks that no earlier call has loaded."""
+        new = [stack for stack in dict.fromkeys(stacks) if stack not in self.attempted]
+        self.attempted.update(new)
+        return list(chain.from_iterable(map_concurrently(self._load_stack, new)))
+
+    def _load_stack(self, stack: StackId) -> list[Update]:
+        try:
+            history = self._context.load_history(stack).record
+            owner = self.find_owner(stack, history.owner)
+            updates = list_updates(history, self._now, owner, self._context.topics)
+        except Exception as error:  # One stack's data must not stop the other stacks' alerts.
+            self._add_error(log_error(error))
+            self.unreadable.add(stack)
+            return []
+        # A history that is missing, denied or corrupt loads as an empty one, and proves no end.
+        if history.updated_at or stack not in self._owners_in_fleet:
+            self.conclusive.add(stack)
+        if history.sent.incidents:
+            self.incidents[stack] = history.sent.incidents
+        # A stack that has left the fleet is in no reminder, and keeps no incident open.
+        return [
+            update for update in updates if update.change != "unchanged" or stack in self._owners_in_fleet
+        ]

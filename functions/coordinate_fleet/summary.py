@@ -8,27 +8,29 @@ Terms:
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import json
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from itertools import chain
-from typing import Any
+from typing import Any, Final
 
 from coordinate_fleet.clients import create_discovery_clients, create_organization_clients
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.listings import load_inventory, resolve_sources
 from coordinate_fleet.metrics import emit_fleet_metrics
-from coordinate_fleet.missed_scans import flag_missed_scans
 from coordinate_fleet.problems import track_unscanned
 from coordinate_fleet.run_alerts import send_run_alerts
 from coordinate_fleet.sender import FleetSender
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
+from driftwarden.core.installation import get_installation, join_advice
+from driftwarden.core.model import StackId
 from driftwarden.fleet.alert_state import AlertState, locate_alert_state
 from driftwarden.fleet.collect import load_fleet_rows
-from driftwarden.fleet.inventory import MemberAccounts, StackInventory
+from driftwarden.fleet.inventory import FleetMember, MemberAccounts, StackInventory
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import (
     FleetReport,
@@ -37,13 +39,16 @@ from driftwarden.fleet.report import (
     UnwatchedItem,
     build_fleet_report,
 )
+from driftwarden.fleet.rows import mark_not_scanned
 from driftwarden.fleet.unwatched import find_unwatched_accounts, find_unwatched_buckets
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
-from driftwarden.reports.storage.keys import build_fleet_key
+from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import log_error
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request
+
+_MAX_WAITING_RUNS: Final = 3
 
 
 def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
@@ -157,3 +162,57 @@ def _find_unwatched(
     with suppress(ConfigurationError):
         clients = create_organization_clients(event, environment)
         yield from find_unwatched_accounts(clients, event.watched_accounts | member_accounts)
+
+
+def flag_missed_scans(
+    event: FleetEvent, bucket: ReportBucket, rows: Sequence[StackRow], members: Mapping[StackId, FleetMember]
+) -> tuple[list[StackRow], set[StackId]]:
+    """Return the rows with a problem for each missed scan, and the stacks that only wait for the next run.
+
+    A stack that was left over counts as missed once it has waited for several runs.
+    """
+    now = format_timestamp(datetime.now(UTC))
+    started = format_timestamp(parse_timestamp(event.started))
+    max_wait = _MAX_WAITING_RUNS * timedelta(minutes=event.interval_minutes)
+    expected = _load_expected_stacks(event, bucket, now)
+
+    checked_rows = []
+    waiting = set()
+    for row in rows:
+        member = members[row.stack_id]
+        # `updated_at` is the end of the last scan, full or partial.
+        was_scanned_in_run = row.updated_at >= started
+        is_still_due = row.updated_at < member.due_since
+        # The run also missed a stack whose account, bucket or region it could not list.
+        was_expected = member.is_unlisted or build_stack_path(row.stack_id) in expected
+
+        if was_expected and not was_scanned_in_run:
+            problem = f"The last run did not scan this stack; the result is from {row.scanned_at}."
+            checked_rows.append(mark_not_scanned(row, problem))
+        elif is_still_due and has_elapsed(member.due_since, now, max_wait):
+            checked_rows.append(mark_not_scanned(row, _describe_long_wait(member)))
+        else:
+            checked_rows.append(row)
+            if is_still_due:
+                waiting.add(row.stack_id)
+    return checked_rows, waiting
+
+
+def _load_expected_stacks(event: FleetEvent, bucket: ReportBucket, now: str) -> set[str]:
+    """Return the stacks that the run requested. After its deadline, any may have been left to the next."""
+    stored = bucket.get(build_run_key(event.name, event.run, "requested.json"))
+    if not stored:
+        return set()
+
+    body, _ = stored
+    run = json.loads(body)
+    deadline = run.get("deadline")
+    if not deadline or now > deadline:
+        return set()
+    return set(run["stacks"])
+
+
+def _describe_long_wait(member: FleetMember) -> str:
+    cause = f"No run has had time for this stack since {member.due_since}"
+    advice = get_installation().advise("raise max_concurrency", "exclude stacks or regions")
+    return f"{join_advice(cause, advice)}."

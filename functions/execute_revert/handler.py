@@ -1,24 +1,58 @@
-"""The executor Lambda's entry point: the only function whose role can write to watched resources."""
+"""The executor Lambda's entry point: the only function whose role can write to watched resources.
+
+It stops between batches if the execution was stopped or Lambda is near its timeout.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
-from driftwarden.core.errors import UnverifiedInvocationError
+from driftwarden.core.errors import DeadlineExceededError, GateError, UnverifiedInvocationError
 from driftwarden.gate.documents import Decision, PlanDocument
 from driftwarden.gate.execution_verifier import EXECUTE_STATES
 from driftwarden.gate.executor import PlanExecutor
 from driftwarden.gate.masked_values import load_masked_value_check
 from driftwarden.gate.rules import matches_plan
-from execute_revert.batch_guard import BatchGuard
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step
 from runtime.gate_events import RunInput
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
+
+_MAX_BATCH_MILLISECONDS: Final = 540_000
+"""The longest wait for a service update, plus a margin."""
+
+
+@dataclass(slots=True)
+class _BatchGuard:
+    """Check that runs before each batch. `milliseconds_left` returns the invocation's remaining time."""
+
+    environment: GateEnvironment
+    execution: str
+    milliseconds_left: Callable[[], int]
+    batches_started: int = field(default=0)
+
+    def __call__(self) -> None:
+        """Raise DeadlineExceededError if time is short, or GateError if the execution was stopped."""
+        # Always start the first batch, so that a plan that is slow to validate still makes progress.
+        if self.batches_started and self.milliseconds_left() < _MAX_BATCH_MILLISECONDS:
+            raise DeadlineExceededError(
+                "This invocation is near its timeout. The next one continues the revert."
+            )
+        self.batches_started += 1
+        try:
+            self.environment.verifier.require_running(self.execution, self.environment.run_arn)
+            self.environment.verifier.require_state(self.execution, *EXECUTE_STATES)
+        except UnverifiedInvocationError as error:
+            # The invocation was verified at its start, so this is a stopped run and not a forgery.
+            raise GateError(
+                f"{self.execution} was stopped. Remaining resources were not reverted."
+            ) from error
 
 
 @logger.inject_lambda_context(clear_state=True)
@@ -39,7 +73,7 @@ def _execute(
         stack=environment.get_revertible_stack(plan.plan.stack_id),
         execution=execution,
         has_requested_values=load_masked_value_check(run.masked_values, run.plan_id, environment.clients),
-        before_batch=BatchGuard(environment, execution, context.get_remaining_time_in_millis),
+        before_batch=_BatchGuard(environment, execution, context.get_remaining_time_in_millis),
     )
     results = executor.execute()
     response = {"results": dict(Counter(result.status.value for result in results))}

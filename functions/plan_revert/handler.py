@@ -1,27 +1,36 @@
-"""Entry point of the planner function. Its role cannot modify watched resources."""
+"""Entry point of the planner function. Its role cannot modify watched resources.
+
+The runs of a plan are numbered, because Step Functions reserves an execution name for 90 days.
+"""
 
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.core.errors import DriftwardenError
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.core.errors import DriftwardenError, GateError
+from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackId
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.model import StackId, StackState
 from driftwarden.gate.documents import Verification, VerificationStatus
 from driftwarden.gate.execution_verifier import VERIFY_STATE
 from driftwarden.gate.masked_values import hash_masked_values
+from driftwarden.gate.messages.outcome_text import render_nested_advice
 from driftwarden.gate.messages.review import build_review
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.rules import build_plan_document
+from driftwarden.gate.run_names import build_run_name, list_run_names
 from driftwarden.gate.scope import limit_scan, resolve_findings
 from driftwarden.gate.verification import check_approved, list_stale_paths, verify_resources
 from driftwarden.remediation.apply.remaining import list_remaining_drift
-from driftwarden.remediation.model.plan import PlanContent, PlanScope
+from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import LiveResolver
-from plan_revert.empty_plan import explain_empty_plan
-from plan_revert.runs import find_next_run
 from plan_revert.stack_lookup import find_stack_by_findings, find_stack_by_name, suggest_known_stacks
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step
@@ -30,6 +39,12 @@ from runtime.nested_stacks import list_descendants
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
+
+_MAX_LISTED = 20
+_MAX_REASON_LENGTH = 1200
+_REMOVALS_ADVICE = (
+    'undeclared values stay unless the request has their ids, or "removals": true (--remove-undeclared)'
+)
 
 
 @logger.inject_lambda_context(clear_state=True)
@@ -98,7 +113,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
 
     review = _build_stored_review(environment, content)
     review["reason"] = stack.redactor.redact_text(request.reason)
-    return {**response, "review": review, **find_next_run(stack.ref.name, plan.plan_id, environment)}
+    return {**response, "review": review, **_find_next_run(stack.ref.name, plan.plan_id, environment)}
 
 
 def _resolve_scope(request: RevertRequest | FindingsRequest, scan: StackScanDetails) -> PlanScope:
@@ -159,3 +174,78 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
     return {
         "inSync": sum(resource.proof is VerificationStatus.IN_SYNC for resource in verification.resources)
     }
+
+
+def explain_empty_plan(
+    content: PlanContent, full_plan: PlanContent, state: StackState, nested: list[str]
+) -> dict[str, Any]:
+    """Distinguish a stack without drift from unrevertible drift and from empty state.
+
+    `content` is the plan within the requested scope. `full_plan` also has the items that were left out.
+    """
+    blockers = [f"{item.logical_id} ({item.kind.value}): {item.reason}" for item in content.refused]
+    if content.scope and content.scope.paths:
+        blockers = blockers or ["the selected findings have no value that can be written"]
+    elif full_plan.removals and not (content.scope and content.scope.removals):
+        blockers.append(_REMOVALS_ADVICE)
+
+    advice = ""
+    if nested:
+        advice = f". {render_nested_advice(nested, content.stack_id)}"
+
+    if blockers:
+        reasons = [shorten(text, _MAX_REASON_LENGTH) for text in truncate_list(blockers, _MAX_LISTED)]
+        explanation = "; ".join(reasons) + advice
+        if {item.kind for item in content.refused} == {RefusalKind.LEFT_ALONE}:
+            verdict = "Every finding was left out, so no approval was requested"
+        else:
+            verdict = "None of the drift can be reverted"
+        return {"outcome": "nothingRevertible", "why": f"{verdict}: {explanation}"}
+    if nested:
+        return {"outcome": "nothingRevertible", "why": f"Stack {content.stack} itself has no drift{advice}"}
+    if not state.records:
+        explanation = (
+            f"Stack {content.stack_id.description} has no resource, so nothing was compared. "
+            "Check the stack's name and region; deploy the stack if it is new."
+        )
+        return {"outcome": "nothingRecorded", "why": explanation}
+    return {"outcome": "nothingToRevert"}
+
+
+def _find_next_run(stack: str, plan_id: str, environment: GateEnvironment) -> dict[str, Any]:
+    """Find the plan's open run or its next unused run number.
+
+    Concurrent requests get the same name, and Step Functions starts only one of them. Stored documents
+    outlive execution history, so numbers with a decision are skipped; otherwise old results would count for
+    the new run.
+
+    Returns:
+        `number`, the execution `name`, and `outcome`, which is `planned` or `alreadyOpen`.
+
+    Raises:
+        GateError: DescribeExecution failed.
+    """
+    for number in count(1):
+        names = list_run_names(stack, plan_id, number)
+        statuses = {name: _fetch_status(name, plan_id, environment) for name in names}
+        for name, status in statuses.items():
+            if status == "RUNNING":
+                return {"outcome": "alreadyOpen", "number": number, "name": name}
+        if not any(statuses.values()) and not environment.audit_store.is_decided(plan_id, number):
+            return {"outcome": "planned", "number": number, "name": build_run_name(stack, plan_id, number)}
+    raise AssertionError("unreachable")
+
+
+def _fetch_status(name: str, plan_id: str, environment: GateEnvironment) -> str:
+    """Return the status of the run with this name, or "" if there is none."""
+    client = environment.clients.retrying_client("stepfunctions")
+    arn_prefix = environment.run_arn.replace(":stateMachine:", ":execution:")
+    try:
+        return client.describe_execution(executionArn=f"{arn_prefix}:{name}")["status"]
+    except client.exceptions.ExecutionDoesNotExist:
+        return ""
+    except (BotoCoreError, ClientError) as error:
+        raise GateError(
+            f"Failed to check whether plan {plan_id} has an open run ({format_aws_error(error)}). Allow "
+            "states:DescribeExecution on the executions of the state machine."
+        ) from error

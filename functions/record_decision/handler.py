@@ -7,25 +7,61 @@ real execution submitted it.
 
 from __future__ import annotations
 
+import json
+from collections.abc import Iterable
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, NamedTuple
 
-from driftwarden.core.errors import ApprovalExpired, UnknownPlan, UnverifiedInvocationError
-from driftwarden.gate.audit_store import AuditStore
+from botocore.exceptions import BotoCoreError, ClientError
+from pydantic import Field
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import format_aws_error, get_error_code
+from driftwarden.core.errors import ApprovalExpired, PublishError, UnknownPlan, UnverifiedInvocationError
+from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
 from driftwarden.gate.documents import ApprovalRequest, Decision
 from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
-from driftwarden.gate.rules import DecisionRequest, build_already_decided_error, build_decision
-from driftwarden.gate.run_names import PlanReference, list_run_names
-from record_decision.inputs import CancellationInput, DecisionInput
-from record_decision.storage import load_decision, store_decision
-from record_decision.task_token import resume_execution
-from record_decision.votes import add_vote
+from driftwarden.gate.rules import DecisionRequest, build_already_decided_error, build_decision, matches_plan
+from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference, list_run_names
 from runtime.function import logger
-from runtime.gate import GateEnvironment, dispatch_step
-from runtime.gate_events import parse_input
+from runtime.gate import GateEnvironment, dispatch_step, report_rejected_invocation
+from runtime.gate_events import Actor, GateEvent, Reason, parse_input, require_format
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
+
+_PlanReference = Annotated[
+    str,
+    Field(max_length=200),
+    require_format(lambda text: PlanReference.parse(text).is_valid, f"not a plan id. {REFERENCE_ADVICE}"),
+]
+
+_STALE_TOKEN_CODES: Final = frozenset({"TaskDoesNotExist", "TaskTimedOut", "InvalidToken"})
+
+
+class DecisionInput(GateEvent):
+    """Input of the `decide` state machine. It applies to the whole plan."""
+
+    plan_id: _PlanReference
+    decision: Literal["approve", "reject"]
+    reason: Reason
+    decided_by: Actor | None = None
+
+
+class CancellationInput(GateEvent):
+    """Input of the `revert` state machine that cancels a pending request."""
+
+    plan_id: _PlanReference = Field(alias="cancel")
+    reason: Reason
+    decided_by: Actor | None = Field(alias="requestedBy", default=None)
+
+
+class StoredDecision(NamedTuple):
+    """What S3 has for a run. `decision` is None if the object is missing or malformed."""
+
+    decision: Decision | None
+    etag: str
+    forgery_error: UnverifiedInvocationError | None
 
 
 @logger.inject_lambda_context(clear_state=True)
@@ -173,3 +209,108 @@ def _build_new_decision(
     if request.decision == "approve" and environment.four_eyes:
         environment.approver_policy.refuse_self_approval(approval.requested_by, request.decided_by)
     return decision
+
+
+def add_vote(decision: Decision, run: ExecutionInfo, environment: GateEnvironment) -> Decision:
+    """Store an approval and return it with the run's other approvals listed in `votes`.
+
+    A stored vote counts only if its `decide` execution confirms it.
+    """
+    store = environment.audit_store
+    store.put_vote(decision)
+    # Listed afterwards, so that the later of two concurrent votes sees both.
+    stored = store.list_votes(decision.plan_id, decision.number)
+    counted = {vote.execution for vote in stored if _is_genuine(vote, decision, run, environment)}
+    return decision.model_copy(update={"votes": sorted(counted - {decision.execution})})
+
+
+def _is_genuine(vote: Decision, decision: Decision, run: ExecutionInfo, environment: GateEnvironment) -> bool:
+    """Return whether a `decide` execution submitted this vote for this run."""
+    try:
+        source = environment.verifier.require_execution(vote.execution, environment.decide_arn)
+    except UnverifiedInvocationError:
+        return False
+    is_submitted = environment.verifier.is_submitted_by(vote, source, run)
+    return is_submitted and vote.run_fields == decision.run_fields and vote.decision == "approve"
+
+
+def load_decision(
+    plan_id: str, approval: ApprovalRequest, run: ExecutionInfo, environment: GateEnvironment
+) -> StoredDecision:
+    """Load and verify a run's decision. Raise if it is forged and may no longer be replaced."""
+    stored, etag = environment.audit_store.get_decision_with_etag(plan_id, approval.number)
+    forgery_error = None
+    if etag:  # An object exists, although it may be malformed.
+        forgery_error = _detect_forgery(stored, approval, run, environment)
+    # Once the run no longer waits, a forged decision is preserved as evidence.
+    if forgery_error and not environment.verifier.find_waiting_state(run):
+        raise forgery_error
+    return StoredDecision(stored, etag, forgery_error)
+
+
+def store_decision(decision: Decision, existing: StoredDecision, environment: GateEnvironment) -> Decision:
+    """Store the decision before it takes effect, so that only one concurrent decision wins.
+
+    Concurrent approvals that count each other as votes are one decision.
+    """
+    if existing.forgery_error is None:
+        return environment.audit_store.put_decision(decision)
+    # Write access to the bucket must not be enough to block decisions.
+    environment.audit_store.replace_forged_decision(decision, existing.etag)
+    report_rejected_invocation(
+        environment, f"{existing.forgery_error} It was replaced by the decision from {decision.execution}."
+    )
+    return decision
+
+
+def _detect_forgery(
+    stored: Decision | None, approval: ApprovalRequest, run: ExecutionInfo, environment: GateEnvironment
+) -> UnverifiedInvocationError | None:
+    """Return an error unless a real execution submitted the stored decision for this run."""
+    advice = "it was not delivered. Check the object's version history to find who wrote it."
+    prefix = f"The stored decision on plan {approval.plan_id} does not match"
+    if stored is None:
+        return UnverifiedInvocationError(f"{prefix} the decision schema; {advice}")
+
+    verifier = environment.verifier
+    try:
+        source = verifier.require_execution(stored.execution, environment.decide_arn, environment.revert_arn)
+    except UnverifiedInvocationError as error:
+        return UnverifiedInvocationError(f"{prefix} any execution ({error}); {advice}")
+
+    mismatch = UnverifiedInvocationError(f"{prefix} the input of {stored.execution}; {advice}")
+    if not verifier.is_submitted_by(stored, source, run) or stored.run_fields != approval.run_fields:
+        return mismatch
+    if stored.decision == "approve":
+        plan = environment.audit_store.get_plan(stored.ref, stored.plan_id)
+        if not matches_plan(stored, plan):
+            return mismatch
+    return None
+
+
+def resume_execution(clients: Clients, approvals: Iterable[ApprovalRequest], decision: Decision) -> bool:
+    """Send the decision with SendTaskSuccess, and return whether an execution was waiting.
+
+    Every token is tried, because each retry of the approval step creates one and only the latest is valid.
+
+    Raises:
+        PublishError: SendTaskSuccess failed for a reason other than a stale token.
+    """
+    return any(_send_decision(clients, approval, decision) for approval in approvals)
+
+
+def _send_decision(clients: Clients, approval: ApprovalRequest, decision: Decision) -> bool:
+    decision_hash = compute_decision_hash(decision)
+    output = {"decision": decision.decision, "execution": decision.execution, "digest": decision_hash}
+    try:
+        clients.single_attempt_client("stepfunctions").send_task_success(
+            taskToken=approval.task_token, output=json.dumps(output)
+        )
+    except (BotoCoreError, ClientError) as error:
+        if get_error_code(error) in _STALE_TOKEN_CODES:
+            return False
+        raise PublishError(
+            f"Failed to deliver the decision on plan {approval.plan_id} to the waiting execution "
+            f"({format_aws_error(error)}). The decision is stored; start decide again to deliver it."
+        ) from error
+    return True

@@ -1,6 +1,8 @@
 """Store and publish how a request ended.
 
 Usually its `run` execution ends it. If no run could start, the `revert` execution that planned it does.
+
+The outcome is also recorded in the event log and the finding history.
 """
 
 from __future__ import annotations
@@ -9,12 +11,19 @@ from datetime import datetime
 from typing import Any
 
 from driftwarden.core.errors import (
+    DriftwardenError,
     IdentityUnknown,
+    PlanMismatch,
     PublishError,
     ServiceUnavailableError,
+    UnknownPlan,
     UnverifiedInvocationError,
 )
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.findings.lifecycle import mark_reverted
+from driftwarden.findings.store import load_history
+from driftwarden.gate.documents import RunOutcome, RunStatus
+from driftwarden.gate.event_log import log_outcome
 from driftwarden.gate.execution_verifier import ExecutionInfo
 from driftwarden.gate.identity import look_up_execution_caller, parse_identity
 from driftwarden.gate.keys import build_request_name, build_run_id
@@ -22,10 +31,11 @@ from driftwarden.gate.messages.outcome import build_outcome_notification
 from driftwarden.gate.messages.outcome_text import render_cause
 from driftwarden.gate.messages.review import get_scope
 from driftwarden.gate.run_names import list_run_names
+from driftwarden.gate.verification import list_in_sync
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.sinks.sns import publish_notification
+from driftwarden.remediation.model.status import RevertStatus
 from request_approval.events import PartialRunInput, build_outcome
-from request_approval.finding_history import apply_expiry, record_outcome_events, record_reverted_findings
 from runtime.function import logger
 from runtime.gate import GateEnvironment
 
@@ -57,7 +67,7 @@ def record_outcome(
         name = build_run_id(run.plan_id, run.number)
     links = environment.build_links(environment.audit_store.put_outcome(outcome, name))
     if info.machine == environment.run_arn:
-        record_outcome_events(outcome, environment)
+        _record_outcome_events(outcome, environment)
     record_reverted_findings(outcome, environment)
 
     publish_progress(environment, build_outcome_notification(outcome, links))
@@ -122,3 +132,56 @@ def publish_progress(environment: GateEnvironment, notification: Alert) -> None:
     except PublishError:
         # An error would fail an execution whose revert succeeded.
         logger.exception("Failed to publish to the outcomes topic")
+
+
+def apply_expiry(outcome: RunOutcome, environment: GateEnvironment) -> RunOutcome:
+    """Report a run as expired if it timed out or skipped every resource, and all its findings have ended.
+
+    A finding ends when its drift is gone, for example after a fix by hand. The executor then skips the
+    resource with the status CHANGED, which would otherwise be reported as a failed revert.
+    """
+    skipped = [result.status is RevertStatus.CHANGED and not result.is_partial for result in outcome.results]
+    is_skipped = bool(skipped) and all(skipped)
+    if outcome.error or not (is_skipped or outcome.ending is RunStatus.EXPIRED):
+        return outcome
+
+    store = environment.audit_store
+    try:
+        ended = store.get_ended_findings(store.get_plan(outcome.ref, outcome.plan_id or "").plan)
+    except DriftwardenError:
+        logger.exception("Failed to check whether the findings have ended")
+        return outcome
+
+    if not ended.is_expired:
+        return outcome
+    error = f"All findings of the request had ended by {ended.latest}."
+    return outcome.model_copy(update={"ending": RunStatus.EXPIRED, "error": error})
+
+
+def _record_outcome_events(outcome: RunOutcome, environment: GateEnvironment) -> None:
+    """Log how a run ended. Raises `PublishError` if S3 fails, so that the state machine retries."""
+    try:
+        plan = environment.audit_store.get_plan(outcome.ref, outcome.plan_id or "").plan
+    except (UnknownPlan, PlanMismatch):
+        logger.exception("No events were logged, because only the plan names the findings")
+    else:
+        log_outcome(environment.bucket, plan, outcome)
+
+
+def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) -> None:
+    """Mark the findings that a verified revert resolved. The next scan alerts that they were reverted.
+
+    Failures are only logged, because the next scan resolves the findings anyway.
+    """
+    reverted_ids = {entry.logical_id for entry in outcome.results if entry.status is RevertStatus.REVERTED}
+    verified_ids = reverted_ids & list_in_sync(outcome.verification)
+    if not verified_ids or outcome.plan_id is None:
+        return
+    try:
+        plan = environment.audit_store.get_plan(outcome.ref, outcome.plan_id).plan
+        paths = {(name, item.path) for name, item in plan.list_items() if name in verified_ids}
+        stored = load_history(environment.bucket, plan.stack_id)
+        if stored.record.open_findings:
+            stored.update(lambda history: mark_reverted(history, paths, outcome.ended_at))
+    except DriftwardenError:
+        logger.exception("Failed to mark findings as reverted")

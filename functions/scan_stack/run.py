@@ -1,4 +1,7 @@
-"""Runs a scan as a sequence of steps. A failure is stored and alerted before it is raised."""
+"""Runs a scan as a sequence of steps. A failure is stored and alerted before it is raised.
+
+The scan holds a lease, which also passes what it could not save to the next scan.
+"""
 
 from __future__ import annotations
 
@@ -13,14 +16,23 @@ from typing import Any, Final
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.model import StackId, StackRef
-from driftwarden.findings.scan_lease import NOTHING_UNSAVED, LeaseHeld, UnsavedUpdates
-from driftwarden.reports.document import ScanReport
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.scan_lease import (
+    NOTHING_UNSAVED,
+    LeaseAcquired,
+    LeaseHeld,
+    UnsavedUpdates,
+    acquire_lease,
+    release_lease,
+)
+from driftwarden.findings.sent import SentRecord
+from driftwarden.notifications.outcome import DeliveryOutcome
+from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.scan.snapshots.store import SnapshotStore
 from runtime.environment import ScannerEnvironment
 from runtime.function import logger
 from runtime.metrics import emit_scan_metrics
 from runtime.scan_event import ScanEvent
-from scan_stack import lease
 from scan_stack.alerts import send_alerts
 from scan_stack.comparison import describe_failure
 from scan_stack.context import Invocation, ScanContext, create_context
@@ -29,9 +41,15 @@ from scan_stack.partial import ScanSkipped, check_scan_needed, schedule_rescan, 
 from scan_stack.pipeline import compare_stack
 from scan_stack.response import build_response
 from scan_stack.sinks import export_findings
-from scan_stack.storage import store_scan
+from scan_stack.storage import StoredScan, store_scan
 
 _TIMEOUT_ALERT_MARGIN: Final = timedelta(seconds=20)
+
+_GRACE: Final = timedelta(seconds=5)
+_HISTORY_NOT_SAVED: Final = Notice(
+    kind="historyNotSaved",
+    message="An earlier alert could not be recorded in the finding history. This alert replaces it.",
+)
 
 
 def run(event: ScanEvent, invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
@@ -58,7 +76,7 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
     logger.append_keys(account=context.stack.account, region=context.stack.region, stack=context.stack.name)
     with suppress(DriftwardenError):  # The scan reports an unreadable history.
         check_scan_needed(context)
-    held = lease.acquire(context)
+    held = _acquire_lease(context)
     if isinstance(held, LeaseHeld):
         reason = f"scan {held.scan_id} of this stack is running; its lease expires at {held.expires}"
         raise ScanSkipped(reason=reason, retry_later=context.event.is_event_scan)
@@ -84,12 +102,12 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
         stored = store_scan(context, comparison, children, unsaved)
         stored = export_findings(context, comparison, stored)
         alerts = send_alerts(context, stored, comparison.rules)
-        unsaved = lease.collect_unsaved(unsaved, stored, alerts)
+        unsaved = _collect_unsaved(unsaved, stored, alerts)
         document = stored.report.document
         _save_snapshot(snapshots, document, is_history_saved=stored.history.is_saved)
         schedule_rescan(context.event, document, stored.history.record)
     finally:
-        lease.release(context, held, unsaved)
+        _release_lease(context, held, unsaved)
     _emit_metrics(context, document)
     is_recorded = not (stored.errors or alerts.errors)
     track_nested_stacks(context, document, stored.history.record, nested, is_recorded=is_recorded)
@@ -148,3 +166,58 @@ def _alert_before_timeout(context: ScanContext, unsaved: UnsavedUpdates) -> Iter
         yield
     finally:
         timer.cancel()
+
+
+def _acquire_lease(context: ScanContext) -> LeaseAcquired | LeaseHeld | None:
+    """Return None if S3 fails, because a duplicate scan is better than no scan."""
+    now = datetime.now(UTC)
+    try:
+        return acquire_lease(
+            context.bucket,
+            context.stack,
+            scan_id=context.metadata.scan_id,
+            now=now,
+            expires=now + context.invocation.remaining + _GRACE,
+            is_partial=context.event.is_event_scan,
+        )
+    except PublishError as error:
+        logger.warning("Could not acquire the scan lease: %s", error)
+        return None
+
+
+def _release_lease(context: ScanContext, lease: LeaseAcquired | None, unsaved: UnsavedUpdates) -> None:
+    """Release a lease. If that fails, it expires."""
+    try:
+        if lease:
+            release_lease(context.bucket, context.stack, lease, unsaved)
+    except PublishError as error:
+        logger.warning("%s", error)
+
+
+def _collect_unsaved(
+    previous: UnsavedUpdates, scan: StoredScan, alerts: DeliveryOutcome[FindingHistory]
+) -> UnsavedUpdates:
+    """Return what the next scan must add to the history. `previous` is what this scan had to add."""
+    history = scan.history.record
+    notices: list[Notice] = []
+    if scan.report.document.is_partial:  # Only a full scan adds them to the history.
+        notices.extend(previous.notices)
+
+    findings = {}
+    if not scan.history.is_saved:
+        findings = {finding.key: finding for finding in previous.findings}
+        if alerts.sent:
+            notices.append(_HISTORY_NOT_SAVED)
+        else:
+            notices.extend(history.pending_notices)
+    if scan.has_unsaved_findings:
+        findings |= {finding.key: finding for finding in history.open_findings}
+
+    sinks = {}
+    if findings:
+        sinks = history.sent.sinks
+    return UnsavedUpdates(
+        notices=tuple(dict.fromkeys(notices)),
+        findings=tuple(findings.values()),
+        sent=SentRecord(sinks=sinks, incidents=alerts.unsaved_incidents),
+    )

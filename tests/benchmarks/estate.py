@@ -35,13 +35,11 @@ _CLOCK_USERS: Final = (
     "scan_stack.alerts",
     "scan_stack.comparison",
     "scan_stack.context",
-    "scan_stack.lease",
     "scan_stack.run",
     "coordinate_fleet.alerts",
     "coordinate_fleet.discover",
-    "coordinate_fleet.missed_scans",
-    "coordinate_fleet.schedule",
     "coordinate_fleet.summary",
+    "coordinate_fleet.schedule",
     "driftwarden.fleet.marks",
 )
 

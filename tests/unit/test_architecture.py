@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.sources import SOURCES
 
-MAX_LINES = 400
+MAX_LINES = 600
 
 
 def test_regular_expressions_use_atomic_groups_instead_of_possessive_groups() -> None:

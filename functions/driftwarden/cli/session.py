@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+import threading
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -12,13 +14,14 @@ from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.options import ConnectionOptions, ControlOptions, DriftAction, ScannerDataOptions
 from driftwarden.cli.output.console import ConsoleOutput
-from driftwarden.cli.ownership import build_ownership_options
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.sources import open_source
 from driftwarden.secrets.redact import Redactor
 from driftwarden.state.ownership.lookup import OwnershipOptions
+from driftwarden.state.ownership.storage import IndexStorage
 from driftwarden.state.source import StackSource
 
 
@@ -115,7 +118,7 @@ def create_session(
         accounts.append(caller_clients)
     deployment = DeploymentLookup(deployment_name, accounts, out.print_note, trusts_absence)
 
-    ownership = build_ownership_options(
+    ownership = _build_ownership_options(
         action, clients, deployment, _get_reports_bucket(options), out.print_note
     )
     store = open_source(
@@ -149,3 +152,40 @@ def warn_about_stack(session: CommandSession, ref: StackRef, warnings: Iterable[
     """Print warnings to stderr, each prefixed with the stack."""
     for warning in warnings:
         session.out.warn(f"{ref.name} ({ref.region}): {warning}")
+
+
+def _build_ownership_options(
+    action: DriftAction,
+    clients: Clients,
+    deployment: DeploymentLookup,
+    reports_bucket: str | None,
+    notify: Callable[[str], None],
+) -> OwnershipOptions:
+    """Return options with which a report reads the scanners' index. Sends no request.
+
+    A compromised scanner could forge the index, so a command that accepts or reverts reads every stack.
+
+    Args:
+        action: What the command does with the drift that it finds.
+        clients: Clients for the stacks' account.
+        deployment: Locates the reports bucket.
+        reports_bucket: The value of `--reports-bucket`, which replaces the deployment's.
+        notify: Prints a note before many stacks are read.
+    """
+    if action is not DriftAction.REPORT:
+        return OwnershipOptions(notify=notify)
+    lock = threading.Lock()
+
+    @cache
+    def open_storage() -> IndexStorage | None:
+        try:
+            bucket = deployment.open_reports_bucket(reports_bucket, clients)
+        except ConfigurationError:
+            return None  # The index only saves requests.
+        return IndexStorage(bucket.clients, bucket.name, clients.account_id, is_read_only=True)
+
+    def find_storage() -> IndexStorage | None:
+        with lock:  # Regions are checked concurrently.
+            return open_storage()
+
+    return OwnershipOptions(find_storage=find_storage, notify=notify)

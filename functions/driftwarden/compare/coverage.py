@@ -1,20 +1,24 @@
 """Account for each declared property: it is compared, cannot be edited, or is a gap.
 
 A value that the read did not return is a gap unless something shows that it was compared.
+
+A field can also be missing inside a property. For example, if a template has
+`{"Users": [{"Name": "a", "Password": "x"}]}` and AWS returns only the name, then `Users.0.Password` is
+missing.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cache
-from itertools import takewhile
-from typing import Any, Final
+from itertools import chain, takewhile
+from typing import Any, Final, NamedTuple, TypeAlias
 
-from driftwarden.compare.blocks import is_disabled, is_false_or_empty
+from driftwarden.compare.blocks import is_disabled, is_empty, is_false_or_empty
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.compare.missing_fields import iter_missing_fields
 from driftwarden.compare.name_rules import DEPLOY_INPUT
-from driftwarden.compare.rules import PropertyContext, to_wildcard_path
+from driftwarden.compare.rules import PropertyContext, get_record_context, to_wildcard_path
 from driftwarden.compare.template import is_declared
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Path, Properties, ResourceState
@@ -26,6 +30,17 @@ from driftwarden.resources.schema import get_schema, list_editable_paths
 NOT_RETURNED_REASON: Final = "AWS did not return it"
 WRITE_ONLY_REASON: Final = "write-only: the read never returns it"
 UNSUPPORTED_REASON: Final = "this version of Driftwarden cannot read it"
+
+_DeclaredValues: TypeAlias = Sequence[tuple[Path, Any]]
+"""The declared values at one schema path. There can be several inside a list."""
+
+
+class _MissingField(NamedTuple):
+    """A declared value that the read lacks. Unlike `prop.path`, `path` has list indexes."""
+
+    prop: PropertyContext
+    path: Path
+    value: Any
 
 
 def find_gaps(record: ResourceState, live: Properties, differing: Collection[Path] = ()) -> tuple[Gap, ...]:
@@ -40,7 +55,7 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
         The outermost path of each value with the reason, sorted by path. List elements have their indexes.
     """
     gaps = {}
-    for prop, path, value in iter_missing_fields(record, live):
+    for prop, path, value in _iter_missing_fields(record, live):
         if not is_editable(record.resource_type, prop.schema_path):
             continue
         if reason := _explain_unreadable(record, prop):
@@ -93,7 +108,7 @@ def list_unneeded_paths(record: ResourceState, live: Properties) -> list[Path]:
             expanded.update(expansion.inputs)
 
     unneeded = []
-    for prop, path, value in iter_missing_fields(record, live):
+    for prop, path, value in _iter_missing_fields(record, live):
         if not _explain_unreadable(record, prop) or path[0] in expanded:
             continue
         # A reader may put an input in a request, such as the name of the hosted zone of a record.
@@ -141,3 +156,81 @@ def _is_implied_by_absence(record: ResourceState, prop: PropertyContext, value: 
         parent = record.properties
     defaults = (prop.get_default(parent), spec.reset_value)
     return stringify_scalar(value) in map(stringify_scalar, defaults)
+
+
+def _iter_missing_fields(record: ResourceState, live: Properties) -> Iterator[_MissingField]:
+    """Yield the outermost declared fields that `live` lacks, and the unreadable fields inside them."""
+    return _iter_missing(get_record_context(record), [((), record.properties)], [live])
+
+
+def _iter_missing(
+    prop: PropertyContext, declared: _DeclaredValues, live: Sequence[Any]
+) -> Iterator[_MissingField]:
+    """Compare all declared values at one schema path with all live values at that path.
+
+    The elements of a list are not paired. A field is missing if fewer live than declared elements have it.
+    """
+    if prop.aws_adds_no_keys or prop.is_resource_tags or [value for _, value in declared] == live:
+        return
+
+    if elements := _list_nested_elements(declared):
+        live_lists = (value for value in live if isinstance(value, list))
+        yield from _iter_missing(prop.element, elements, list(chain.from_iterable(live_lists)))
+
+    objects = [value for value in live if isinstance(value, Mapping)]
+    if live and not objects:
+        return  # It is returned in another form, such as JSON text, and is compared as a whole.
+    for name, values in _group_fields(declared).items():
+        child = prop.get_child(prop.get_schema_name(name))
+        returned = _list_returned(child, name, objects)
+        # Removed elements must not make the field look missing, so expect at most one per live object.
+        expected_count = min(len(values), max(len(objects), 1))
+        if len(returned) < expected_count:
+            if child.never_read_back or child.is_unread or child.is_unknown_field:
+                yield from (_MissingField(child, path, value) for path, value in values)
+                continue
+            # AWS omits the other fields of a disabled object.
+            if objects and not all(map(is_disabled, objects)):
+                yield from (_MissingField(child, path, value) for path, value in values)
+        yield from _iter_missing(child, values, returned)
+
+
+def _list_nested_elements(declared: _DeclaredValues) -> _DeclaredValues:
+    """Return the elements of the declared lists that are objects or lists themselves."""
+    elements = []
+    for path, value in declared:
+        if not isinstance(value, list):
+            continue
+        for index, item in enumerate(value):
+            if isinstance(item, Mapping | list):
+                elements.append(((*path, index), item))
+    return elements
+
+
+def _group_fields(declared: _DeclaredValues) -> Mapping[str, _DeclaredValues]:
+    """Return the fields of the declared objects by name. A name with a reference in it is left out."""
+    fields = defaultdict(list)
+    for path, value in declared:
+        if not isinstance(value, Mapping):
+            continue
+        for name, item in value.items():
+            if item is not None and "{{" not in name:
+                fields[name].append(((*path, name), item))
+    return fields
+
+
+def _list_returned(prop: PropertyContext, name: str, objects: Sequence[Properties]) -> list[Any]:
+    """Return a field's live values, under any of its names. Readers fill in empty write-only values."""
+    names = [name, str(prop.path[-1])]
+    if len(prop.schema_path) == 1 and name in prop.rules.alternate_names:
+        names.append(prop.rules.alternate_names[name])
+
+    returned = []
+    for item in objects:
+        for key in names:
+            if item.get(key) is not None:
+                returned.append(item[key])
+                break
+    if prop.never_read_back:
+        return [value for value in returned if not is_empty(value)]
+    return returned

@@ -5,18 +5,24 @@ differ only at `Logging.Level`.
 
 ABSENT is a missing value, and UNKNOWN one that could not be resolved. `@trace_rule` records the reason for a
 match for the `explain` command, and does not change the result.
+
+Every expected field is paired, with ABSENT if AWS lacks it. A field that is only live is paired if the
+expected object is complete: it was read from AWS, or is a document to which AWS adds nothing.
+
+Lists are compared as sequences, sets, keyed collections or subsets.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from driftwarden.compare.absence import is_confirmed_absent, is_omitted, is_unset, may_be_missing
-from driftwarden.compare.blocks import is_deeply_empty, is_empty
+from driftwarden.compare.blocks import is_deeply_empty, is_disabled, is_empty
 from driftwarden.compare.canonical.document import is_json
 from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.documents import parse_documents
 from driftwarden.compare.explain import (
@@ -30,9 +36,16 @@ from driftwarden.compare.explain import (
     trace_elements,
     trace_rule,
 )
-from driftwarden.compare.field_pairs import FieldPair, pair_fields
-from driftwarden.compare.lists import ListComparator
-from driftwarden.compare.objects import diff_policies, diff_tag_maps, selects_other_variant
+from driftwarden.compare.list_order import index_by_key, is_unordered
+from driftwarden.compare.objects import (
+    are_both_disabled,
+    diff_policies,
+    diff_tag_maps,
+    flatten_api_fields,
+    is_new_field,
+    replace_deprecated_fields,
+    selects_other_variant,
+)
 from driftwarden.compare.rules import PropertyContext, get_record_context
 from driftwarden.compare.siblings.autoscaling import is_in_scaling_range
 from driftwarden.compare.siblings.owned import remove_sibling_values
@@ -46,6 +59,17 @@ from driftwarden.compare.values import ValueComparator, is_inactive_setting
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import is_within
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.siblings import list_or_empty
+
+
+class _FieldPair(NamedTuple):
+    """The expected and the live value of one field."""
+
+    prop: PropertyContext
+    expected: Any
+    actual: Any
+    expected_parent: Properties
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,7 +122,7 @@ class ResourceDiffer:
         prop = self.root.get_child(key)
         if is_physical_name(self.values, prop, expected, actual):
             return ()
-        return self._diff_field(FieldPair(prop, expected, actual, expected_parent=self.baseline))
+        return self._diff_field(_FieldPair(prop, expected, actual, expected_parent=self.baseline))
 
     @discard_decisions_if_false
     def is_equivalent(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
@@ -142,7 +166,7 @@ class ResourceDiffer:
         template = self.template.narrow_to_element(prop, index, item, matches)
         return replace(self, current_element=item, template=template)
 
-    def _diff_field(self, field: FieldPair) -> tuple[Difference, ...]:
+    def _diff_field(self, field: _FieldPair) -> tuple[Difference, ...]:
         """Return the differences in one field, unless the service only normalized its value."""
         if self._was_copied_from_template(field.prop, field.expected):
             return self.template_differ._diff_field(field)
@@ -216,7 +240,7 @@ class ResourceDiffer:
         elif selects_other_variant(expected, actual):
             yield Difference(path=prop.path, expected=expected, live=actual)
         else:
-            for field in pair_fields(self.values, self.template, prop, expected, actual):
+            for field in _pair_fields(self.values, self.template, prop, expected, actual):
                 yield from self._diff_field(field)
 
     @trace_rule("The added value is declared, or was set by another resource of the stack.")
@@ -260,7 +284,7 @@ class ResourceDiffer:
         """Compare two lists as they are, and then without the elements that other resources added."""
         record_equal_elements(prop.path, expected, actual)
         compare_elements = self._build_element_comparator(prop, expected)
-        lists = ListComparator(
+        lists = _ListComparator(
             prop=prop,
             baseline_read_from_aws=self.baseline_read_from_aws,
             is_equivalent=trace_elements(compare_elements, prop.path, actual),
@@ -307,3 +331,149 @@ class ResourceDiffer:
             return True
         # A sibling may fill in a value that was off or empty. Removing its part then gives `expected`.
         return expected in ("", False) and self.remove_sibling_values(prop, expected, actual) is expected
+
+
+def _pair_fields(
+    comparator: ValueComparator,
+    template: TemplateView,
+    prop: PropertyContext,
+    expected: Properties,
+    actual: Properties,
+) -> Iterator[_FieldPair]:
+    """Yield the expected fields, and then the added ones that count."""
+    is_template = not comparator.baseline_read_from_aws
+    live_fields = flatten_api_fields(prop, actual)
+    expected_fields = flatten_api_fields(prop, expected)
+    if is_template:
+        expected_fields = replace_deprecated_fields(prop, expected_fields, live_fields)
+
+    is_disabled = not prop.is_free_form and are_both_disabled(prop, expected_fields, live_fields)
+    if is_disabled and is_template:
+        # AWS may omit the declared settings of a disabled feature.
+        expected_fields = {key: value for key, value in expected_fields.items() if key in live_fields}
+    yield from _pair_expected_fields(comparator, prop, expected_fields, live_fields)
+
+    is_complete = comparator.baseline_read_from_aws or prop.aws_adds_no_keys
+    if is_complete and not is_disabled:
+        for field in _pair_added_fields(prop, expected_fields, live_fields):
+            if not _is_newer_than_baseline(field.prop, prop, comparator.record, template):
+                yield field
+
+
+def _pair_expected_fields(
+    comparator: ValueComparator, prop: PropertyContext, expected: Properties, actual: Properties
+) -> Iterator[_FieldPair]:
+    for key, value in expected.items():
+        live_key = _get_live_key(prop, key, actual)
+        child = prop.get_child(live_key)
+        if comparator.baseline_read_from_aws and live_key != key and live_key not in actual:
+            # Report a removed field under the spelling that AWS used, which a restored value has too.
+            child = replace(child, path=(*prop.path, key))
+        yield _FieldPair(child, value, actual.get(live_key, ABSENT), expected_parent=expected)
+
+
+def _pair_added_fields(
+    prop: PropertyContext, expected: Properties, actual: Properties
+) -> Iterator[_FieldPair]:
+    paired_keys = {_get_live_key(prop, key, actual) for key in expected}
+    for key, value in actual.items():
+        if key not in paired_keys:
+            # The baseline may have the field under the schema's spelling.
+            expected_value = expected.get(prop.get_schema_name(key), ABSENT)
+            yield _FieldPair(prop.get_child(key), expected_value, value, expected_parent=expected)
+
+
+def _get_live_key(prop: PropertyContext, expected_key: str, actual: Properties) -> str:
+    if expected_key in actual:
+        return expected_key
+    return prop.get_schema_name(expected_key)
+
+
+@trace_rule("The field is newer than the snapshot or capture, so AWS may have added it.", Verdict.NOT_CHECKED)
+def _is_newer_than_baseline(
+    prop: PropertyContext, parent: PropertyContext, record: ResourceState, template: TemplateView
+) -> bool:
+    is_new = is_new_field(parent, str(prop.path[-1]), record.schema_date)
+    return is_new and template.get_value(prop) is ABSENT
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _ListComparator:
+    """Compares two lists of one property, using `is_equivalent` for their elements."""
+
+    prop: PropertyContext
+    baseline_read_from_aws: bool
+    is_equivalent: Callable[[PropertyContext, Any, Any], bool]
+
+    @trace_rule("Each expected element matches a live one.", covers_nested=False)
+    def are_equivalent(self, expected: list[Any], actual: list[Any], declared: Any) -> bool:
+        """Compare two lists. `declared` is the template's value for this property."""
+        expected = [item for item in expected if item is not None]
+        actual = [item for item in actual if item is not None]
+
+        rule = self.prop.spec.kind
+        if rule is ComparisonKind.ATTRIBUTES:
+            return self._match_attributes(expected, actual, declared)
+        if isinstance(rule, KeyedList):
+            return self._match_by_key(expected, actual, rule)
+        if rule is ComparisonKind.AT_LEAST:
+            missing, extra = find_unmatched(expected, actual, self._is_same_element)
+            # AWS adds elements to a template's list. A capture has those, so it allows only disabled extras.
+            return not missing and (not self.baseline_read_from_aws or all(map(_is_disabled_element, extra)))
+        if self.prop.is_header_list:
+            return self._match_headers(expected, actual)
+        if is_unordered(self.prop, expected, actual):
+            return len(expected) == len(actual) and self._match_in_any_order(expected, actual)
+        return len(expected) == len(actual) and all(map(self._is_same_element, expected, actual))
+
+    @trace_rule("The header names are equal, ignoring order and case.")
+    def _match_headers(self, expected: list[Any], actual: list[Any]) -> bool:
+        return sorted(map(_lower, expected), key=repr) == sorted(map(_lower, actual), key=repr)
+
+    def _match_in_any_order(self, expected: list[Any], actual: list[Any]) -> bool:
+        missing, extra = find_unmatched(expected, actual, self._is_same_element)
+        return not missing and not extra
+
+    def _is_same_element(self, expected: Any, actual: Any) -> bool:
+        return self.is_equivalent(self.prop.element, expected, actual)
+
+    def _match_by_key(self, expected: list[Any], actual: list[Any], rule: KeyedList) -> bool:
+        if len(expected) != len(actual):
+            return False
+        expected_by_key, live_by_key = (index_by_key(side, rule.key_fields) for side in (expected, actual))
+        if expected_by_key is None or live_by_key is None:
+            return self._match_in_any_order(expected, actual)
+        return expected_by_key.keys() == live_by_key.keys() and all(
+            self._is_same_element(item, live_by_key[key]) for key, item in expected_by_key.items()
+        )
+
+    def _match_attributes(self, expected: list[Any], actual: list[Any], declared: Any) -> bool:
+        """Compare key-value attributes. AWS may add any attribute, and drop one that is not declared."""
+        expected_by_key = index_by_key(expected, ("Key",))
+        live_by_key = index_by_key(actual, ("Key",))
+        if expected_by_key is None or live_by_key is None:
+            return self._match_in_any_order(expected, actual)
+
+        declared_by_key = index_by_key(list_or_empty(declared), ("Key",)) or {}
+        # The template supplies the attributes that the baseline lacks. If both have one, the baseline wins.
+        from_template = {
+            key: mark_unknown_values(item) for key, item in declared_by_key.items() if key in live_by_key
+        }
+        for key, item in (from_template | expected_by_key).items():
+            if key not in live_by_key:
+                if key in declared_by_key:
+                    return False
+            elif not self._is_same_element(item, live_by_key[key]):
+                return False
+        return True
+
+
+def _is_disabled_element(item: Any) -> bool:
+    """Match a disabled element. Services append these when they launch new features."""
+    return isinstance(item, Mapping) and is_disabled(item)
+
+
+def _lower(item: Any) -> Any:
+    if type(item) is not str:
+        return item
+    return item.lower()

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
@@ -21,21 +22,15 @@ from driftwarden.compare.duplicate_declarations import (
     may_declare_setting,
 )
 from driftwarden.compare.elements import replace_element
-from driftwarden.compare.foreign_values import check_candidates, check_policy
-from driftwarden.compare.policy_owners import (
-    find_policy_resources,
-    list_foreign_policy_resources,
-    list_policy_types,
-    list_stacks_with_same_policy,
-    may_attach_policy,
-)
+from driftwarden.compare.foreign_values import check_candidates, check_policy, iter_declarations
+from driftwarden.compare.siblings.owned import has_policy_resource
 from driftwarden.compare.siblings.possible_owners import check_additions, check_value, find_undeployed_owners
 from driftwarden.compare.siblings.shared_property import list_shared_properties
 from driftwarden.core.answer import combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.model import ForeignResource, Properties, StackRef
-from driftwarden.core.unknown_values import has_masked
+from driftwarden.core.model import ForeignResource, Properties, ResourceState, StackRef
+from driftwarden.core.unknown_values import has_masked, is_hidden
 
 
 def apply_ownership(
@@ -61,7 +56,7 @@ def apply_ownership(
 
     changes = [change for change in result.changes if not find_setting_owners(differ, change, live)]
     undeclared = [change for change in result.undeclared if not find_setting_owners(differ, change, live)]
-    undeclared = [change for change in undeclared if not list_stacks_with_same_policy(differ, change.live)]
+    undeclared = [change for change in undeclared if not _list_stacks_with_same_policy(differ, change.live)]
     return replace(
         result,
         changes=tuple(_flag_possible_owner(differ, change, own_live) for change in changes),
@@ -78,7 +73,7 @@ def describe_owners(differ: ResourceDiffer, difference: Difference, live: Proper
     owners = []
     for shared in list_shared_properties(differ, [difference.path]):
         owners += shared.list_owners(only_this_value)
-    return _format_stacks(owners or list_stacks_with_same_policy(differ, difference.live))
+    return _format_stacks(owners or _list_stacks_with_same_policy(differ, difference.live))
 
 
 def add_element_owner(differ: ResourceDiffer, difference: Difference) -> Difference:
@@ -103,7 +98,7 @@ def add_element_owner(differ: ResourceDiffer, difference: Difference) -> Differe
 
 def has_secret_declaration(differ: ResourceDiffer, difference: Difference) -> bool:
     """Return whether another stack built the live policy from a secret, which this scan cannot redact."""
-    owners = find_policy_resources(differ, difference.live)
+    owners = _find_policy_resources(differ, difference.live)
     for shared in list_shared_properties(differ, [difference.path]):
         owners += shared.find_policy_resources(difference.live).values()
         if difference.is_foreign.is_unknown:
@@ -127,12 +122,46 @@ def _flag_undeclared(differ: ResourceDiffer, change: Difference, live: Propertie
     if not is_policy(try_parse_json(change.live)):
         return _flag_possible_owner(differ, change, live)
 
-    if owners := list_foreign_policy_resources(differ, change.live):
+    if owners := _list_foreign_policy_resources(differ, change.live):
         answer = combine_any(check_policy(owner, change.live, differ.context) for owner in owners)
         return replace(change, is_foreign=answer, owner_stack=_format_stacks(owner.stack for owner in owners))
-    answer = check_candidates(differ.context, list_policy_types(differ), partial(may_attach_policy, differ))
+    answer = check_candidates(differ.context, _list_policy_types(differ), partial(_may_attach_policy, differ))
     return replace(change, is_foreign=answer)
 
 
 def _format_stacks(refs: Iterable[StackRef]) -> str:
     return ", ".join(map(format_stack_name, sorted(set(refs))))
+
+
+def _list_policy_types(differ: ResourceDiffer) -> tuple[str, ...]:
+    """Return the names that a policy type for this resource can have, such as `AWS::S3::BucketPolicy`."""
+    name = differ.record.resource_type
+    return f"{name}Policy", f"{name}InlinePolicy", f"{name.rpartition('::')[0]}::ResourcePolicy"
+
+
+def _find_policy_resources(differ: ResourceDiffer, value: Any) -> list[ResourceState]:
+    """Return the resources that attach a policy to this resource or tried to, if `value` is a policy."""
+    if not is_policy(try_parse_json(value)):
+        return []
+    others = iter_declarations(differ.context, *_list_policy_types(differ))
+    return [other for other in others if has_policy_resource(differ.record, differ.context.isolate(other))]
+
+
+def _may_attach_policy(differ: ResourceDiffer, other: ResourceState) -> bool:
+    """Match a policy resource that could not be located, or an undeployed one that may target this one."""
+    if other.is_deployed.is_yes:
+        return bool(other.id_error)
+    targets = [value for value in other.properties.values() if not is_policy(try_parse_json(value))]
+    return is_hidden(targets) or has_policy_resource(differ.record, differ.context.isolate(other))
+
+
+def _list_foreign_policy_resources(differ: ResourceDiffer, value: Any) -> list[ForeignResource]:
+    """Return other stacks' deployed resources that attach a policy here, whatever its statements."""
+    others = _find_policy_resources(differ, value)
+    return [other for other in others if isinstance(other, ForeignResource) and other.is_deployed.is_yes]
+
+
+def _list_stacks_with_same_policy(differ: ResourceDiffer, value: Any) -> list[StackRef]:
+    """Return the other stacks that certainly attach the policy `value` to this resource."""
+    owners = _list_foreign_policy_resources(differ, value)
+    return [other.stack for other in owners if check_policy(other, value, differ.context).is_yes]

@@ -2,6 +2,9 @@
 
 cdkd captures a resource's properties after each deploy, including earlier edits. If the template says 1, and
 both the capture and AWS say 9, only a comparison of all three finds the edit.
+
+A declared property can also have been removed. AWS omits many properties from its responses, so a missing one
+counts only if a read always returns it.
 """
 
 from __future__ import annotations
@@ -10,12 +13,12 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from driftwarden.compare.blocks import is_false_or_empty
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.comparison import compare
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.removed_properties import find_removed
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules import PropertyContext, get_record_context, get_root_context
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
@@ -54,7 +57,7 @@ def _find_candidate_properties(record: ResourceState, template: Properties, actu
     """Return the declared properties that are captured and not identical in `actual`, or were removed."""
     captured = template.keys() & record.baseline.keys()
     unequal = {name for name in captured if template[name] != actual.get(name)}
-    return unequal.union(find_removed(record, actual))
+    return unequal.union(_find_removed(record, actual))
 
 
 def _drop_undeclared_attachments(
@@ -99,3 +102,26 @@ def _has_intrinsic(value: Any) -> bool:
     """Detect an unresolved intrinsic function, which `cdkd import` can leave in the state."""
     names = (next(iter(node)) for node in iter_nodes(value) if isinstance(node, Mapping) and len(node) == 1)
     return any(name == "Ref" or name.startswith("Fn::") for name in names)
+
+
+def _find_removed(record: ResourceState, live: Properties) -> list[str]:
+    """Return the names of the declared properties that `live` lacks although AWS returns them when set."""
+    root = get_record_context(record)
+    removed = []
+    for name, value in record.properties.items():
+        if name in live or name in root.rules.never_captured or root.rules.alternate_names.get(name) in live:
+            continue
+        if _is_removable(root.get_child(name), value):
+            removed.append(name)
+    return removed
+
+
+def _is_removable(prop: PropertyContext, value: Any) -> bool:
+    """Return whether the property can be unset, and the reader returns it whenever it is set."""
+    rules = prop.rules
+    if prop.shape.required or is_false_or_empty(value):
+        return False
+    if prop.name in rules.never_captured or prop.is_resource_tags or is_policy(try_parse_json(value)):
+        # `service_readable` is empty for Cloud Control, which is assumed to return all of these.
+        return prop.name in rules.service_readable or not rules.service_readable
+    return prop.name in rules.service_readable and prop.spec.never_defaulted

@@ -3,27 +3,34 @@
 AWS reformats template values, so more forms are equivalent for them than for a baseline read from AWS.
 
 `@trace_rule` records its text and this file's name as the explanation of a match.
+
+A service can rewrite an IAM policy when it stores it. It may fill in an omitted `Resource`, expand the short
+ARNs of a REST API, number the statements, or return another name for a principal. None of these is drift.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
 from driftwarden.compare import name_rules
 from driftwarden.compare.blocks import is_disabled, is_empty
-from driftwarden.compare.canonical import scalars, text
+from driftwarden.compare.canonical import arns, graphql, scalars, text
 from driftwarden.compare.canonical.equality import is_canonically_equal
-from driftwarden.compare.canonical.policy import normalize_policy
+from driftwarden.compare.canonical.policy import (
+    PolicyContext,
+    get_statements,
+    normalize_policy,
+    omits_resource,
+)
 from driftwarden.compare.canonical.tags import NormalizedTags, normalize_tags
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.documents import parse_documents
 from driftwarden.compare.explain import Verdict, trace_rule
-from driftwarden.compare.policy_rewrites import build_policy_context
-from driftwarden.compare.principals import get_principal_aliases
+from driftwarden.compare.kms import is_same_key
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.string_rules import (
     allows_version_prefix,
@@ -31,14 +38,49 @@ from driftwarden.compare.string_rules import (
     is_case_insensitive,
     is_verbatim_text,
 )
-from driftwarden.compare.value_kinds import SERVICE_NORMALIZERS, is_equal_as_kind
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.networks import normalize_cidr, normalize_ip_protocol
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 
 _SERVICE_MASK = re.compile(r"\*{4,}")
 """Four or more asterisks, which services return for sensitive values."""
 _QUESTION_MARKS = re.compile(r"\?{3,}")
 _NON_ASCII = re.compile(r"[^\x00-\x7f]+")
+
+_SERVICE_NORMALIZERS: Mapping[ComparisonKind, Callable[[str], str]] = {
+    ComparisonKind.CASELESS: str.lower,
+    ComparisonKind.DNS_NAME: text.normalize_dns_name,
+    ComparisonKind.UNITS: text.normalize_task_size,
+    ComparisonKind.ASSIGNMENTS: text.sort_assignments,
+    ComparisonKind.URL: text.strip_https_prefix,
+    ComparisonKind.CUSTOM_NAME: text.strip_custom_prefix,
+    ComparisonKind.PROTOCOL: normalize_ip_protocol,
+    ComparisonKind.GRAPHQL: graphql.normalize_schema,
+}
+"""Normalizations that the service itself applies, so they cannot hide a real edit."""
+_TEMPLATE_NORMALIZERS: Mapping[ComparisonKind, Callable[[str], str]] = {
+    ComparisonKind.NETWORK: normalize_cidr,
+    ComparisonKind.INSTANT: text.normalize_timestamp,
+    ComparisonKind.SCHEDULE: text.normalize_schedule,
+    ComparisonKind.PRINCIPAL: arns.normalize_account_principal,
+    ComparisonKind.PEM: text.normalize_pem,
+    ComparisonKind.GRAPHQL: graphql.normalize_without_descriptions,
+    ComparisonKind.BUCKET_PATH: text.strip_s3_prefix,
+    ComparisonKind.RESOURCE: arns.normalize_resource_id,
+}
+"""Normalizations for template baselines only.
+
+A capture is already in AWS's format, so a format change there is a real edit.
+"""
+
+_ORIGIN_IDENTITY_TYPE = "AWS::CloudFront::CloudFrontOriginAccessIdentity"
+_ORIGIN_IDENTITY_ARN_PREFIX = "arn:aws:iam::cloudfront:user/CloudFront Origin Access Identity "
+_ID_ATTRIBUTES = {
+    "AWS::IAM::Role": "RoleId",
+    "AWS::IAM::User": "UserId",
+    _ORIGIN_IDENTITY_TYPE: "S3CanonicalUserId",
+}
 
 
 @trace_rule("The setting is off, as when a service starts to return a new feature.", Verdict.DEFAULT)
@@ -98,7 +140,7 @@ def _is_omitted_default(prop: PropertyContext, expected: Any, actual: Any) -> bo
 def _is_same_when_stored(prop: PropertyContext, expected: str, actual: str) -> bool:
     kind = get_value_kind(prop)
     if kind is not None:
-        normalize = SERVICE_NORMALIZERS.get(kind)
+        normalize = _SERVICE_NORMALIZERS.get(kind)
         if normalize is not None and normalize(expected) == normalize(actual):
             return True
     if is_case_insensitive(prop) and expected.lower() == actual.lower():
@@ -116,7 +158,7 @@ class ValueComparator:
 
     @cached_property
     def aliases(self) -> dict[str, str]:
-        return get_principal_aliases(self.context)
+        return _get_principal_aliases(self.context)
 
     @trace_rule("A number, boolean or timestamp equals its string form.")
     def is_equivalent(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
@@ -184,7 +226,7 @@ class ValueComparator:
         if is_canonically_equal(*normalized):
             return normalized
 
-        policy_context = build_policy_context(
+        policy_context = _build_policy_context(
             expected,
             self.record,
             self.context,
@@ -224,4 +266,89 @@ class ValueComparator:
         if prop.shape.case_insensitive and normalize(expected) == normalize(actual):
             return True
         kind = get_value_kind(prop)
-        return kind is not None and is_equal_as_kind(kind, expected, actual, self.context)
+        return kind is not None and _is_equal_as_kind(kind, expected, actual, self.context)
+
+
+def _is_equal_as_kind(kind: ComparisonKind, expected: str, actual: str, context: ComparisonContext) -> bool:
+    """Return whether `actual` is a form in which AWS returns the template value `expected`."""
+    normalize = _TEMPLATE_NORMALIZERS.get(kind)
+    if normalize and normalize(expected) == normalize(actual):
+        return True
+    if kind is ComparisonKind.SERVICE_ROLE:
+        return ":role/aws-service-role/" in actual
+    # The template lets the service choose, as with `LATEST`, and AWS returns the choice.
+    if kind is ComparisonKind.CHOSEN:
+        return (
+            expected.upper() in name_rules.SERVICE_RESOLVED_VALUES
+            and actual not in name_rules.OLD_FARGATE_PLATFORMS
+        )
+    return kind is ComparisonKind.RESOURCE and (
+        arns.is_same_resource(expected, actual, context.region, context.account_id)
+        or is_same_key(expected, actual, context)
+    )
+
+
+def _build_policy_context(
+    expected: Any,
+    record: ResourceState,
+    context: ComparisonContext,
+    aliases: dict[str, str],
+    *,
+    baseline_read_from_aws: bool,
+) -> PolicyContext:
+    """Return the rewrites to allow for when a live policy is compared with `expected`.
+
+    Args:
+        expected: The expected policy document.
+        record: The resource that has the policy.
+        context: Gives the resource's region and account.
+        aliases: The result of `_get_principal_aliases`.
+        baseline_read_from_aws: If true, `expected` already has any generated statement ids.
+    """
+    resource_arn = None
+    if any(map(omits_resource, get_statements(expected))):
+        resource_arn = _compile_resource_arn(record, context)
+    has_no_sids = not any(statement.get("Sid") for statement in get_statements(expected))
+    return PolicyContext(
+        aliases=aliases,
+        api_arn_prefix=_compile_api_arn_prefix(record, context),
+        resource_arn=resource_arn,
+        ignore_numeric_sids=has_no_sids and not baseline_read_from_aws,
+        has_unknown_lists=any(value.may_be_list for value in record.unknown_values),
+    )
+
+
+def _compile_api_arn_prefix(record: ResourceState, context: ComparisonContext) -> re.Pattern[str] | None:
+    """Match `arn:aws:execute-api:eu-west-1:111122223333:<id>/`. Return None unless this is a REST API."""
+    if record.resource_type != "AWS::ApiGateway::RestApi":
+        return None
+    location = _build_location_pattern(context)
+    return re.compile(rf"^arn:aws[\w-]*:execute-api:{location}:{re.escape(record.physical_id)}/")
+
+
+def _compile_resource_arn(record: ResourceState, context: ComparisonContext) -> re.Pattern[str]:
+    """Match the resource's ARN, such as `arn:aws:ecr:eu-west-1:111122223333:repository/<id>`."""
+    location = _build_location_pattern(context)
+    return re.compile(rf"arn:aws[\w-]*:[\w-]+:{location}:(.+[:/])?{re.escape(record.physical_id)}")
+
+
+def _build_location_pattern(context: ComparisonContext) -> str:
+    """Return a regular expression for the `region:account` part of an ARN."""
+    return f"{re.escape(context.region)}:{context.account_id or r'[0-9]+'}"
+
+
+def _get_principal_aliases(context: ComparisonContext) -> dict[str, str]:
+    """Return ARNs by unique id (roles, users) or canonical user id (origin access identities).
+
+    IAM shows a principal's unique id briefly after creation and permanently after deletion. Only the recorded
+    principal's id is equivalent to its ARN (IAM User Guide, "Unique identifiers").
+    """
+    aliases = {}
+    for record in context.find_by_type(*_ID_ATTRIBUTES):
+        alias = record.attributes.get(_ID_ATTRIBUTES[record.resource_type])
+        arn = record.attributes.get("Arn")
+        if record.resource_type == _ORIGIN_IDENTITY_TYPE:
+            arn = _ORIGIN_IDENTITY_ARN_PREFIX + record.physical_id
+        if isinstance(alias, str) and isinstance(arn, str):
+            aliases[alias] = arn
+    return aliases

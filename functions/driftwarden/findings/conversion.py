@@ -1,16 +1,25 @@
-"""Converts the findings of a scan report to the form that the history stores."""
+"""Converts the findings of a scan report to the form that the history stores.
 
-from collections.abc import Iterator
+That includes a digest of each live value, with which a fleet compares the findings of its stacks.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.core.findings import Finding, Source, counts_as_drift
+from driftwarden.core.findings import Finding, Kind, Source, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.truncate import MAX_EXCERPT_LENGTH, format_excerpt_pair, shorten_middle
+from driftwarden.core.formatting.truncate import (
+    MAX_EXCERPT_LENGTH,
+    format_excerpt_pair,
+    format_json,
+    shorten_middle,
+)
 from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.core.policy_copies import add_target, get_target
 from driftwarden.findings.gaps import hash_gaps
@@ -24,12 +33,19 @@ from driftwarden.findings.model import (
 )
 from driftwarden.findings.parts import Assessment, ResourceNames, Timeline, TrackedEvidence, ValueDetails
 from driftwarden.findings.value_hashes import hash_shown_value, identify_value
-from driftwarden.findings.variants import hash_variant, list_other_accounts
 from driftwarden.reports.display import SIDES, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.narrowing import narrow_change
 from driftwarden.reports.sentence import summarize_finding
 from driftwarden.version import __version__
+
+_MAX_OTHER_ACCOUNTS: Final = 10
+_ACCOUNT_ID: Final = re.compile(
+    r'(?<=[":])(?:\d{12}|o-[a-z0-9]{10,32})(?=[\\":./])'  # Alone, or in an ARN
+    r"|\b\d{12}(?=\.dkr[.-])"  # In an image's URI
+    r"|(?:(?<=\.com/)|(?<=\.cn/))\d{12}(?=/)"  # In a queue's URL
+)
+"""An account or organization id. Matches in JSON text, where a number is no account id."""
 
 
 def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
@@ -76,8 +92,8 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
         value=ValueDetails(
             summary=summarize_finding(finding),
             excerpts=_build_excerpts(finding),
-            variant=hash_variant(finding, document),
-            other_accounts=list_other_accounts(finding, document.account),
+            variant=_hash_variant(finding, document),
+            other_accounts=_list_other_accounts(finding, document.account),
         ),
         assessment=Assessment(
             rule=finding.severity.rule,
@@ -144,3 +160,28 @@ def _create_finding(document: ScanReport, logical_id: str, path: str = "", **fie
         revisions=start_revisions(key, document),
         **fields,
     )
+
+
+def _hash_variant(finding: Finding, document: ScanReport) -> str:
+    """Hash a finding's path and redacted live value, without the names of its resource and stack.
+
+    The same edit then has the same hash in each stack, such as `Shop-logs` in Shop and `Blog-logs` in Blog.
+    """
+    physical_id = document.get_identifiers(finding).get("physicalId", "")
+    own_name = re.split(r"[:/]", physical_id)[-1]
+    names = [physical_id, own_name, document.stack, finding.logical_id, document.account, document.region]
+    if finding.kind is Kind.ADDITION and isinstance(finding.live, Mapping):
+        names += map(str, finding.path[1:2])  # A script can give the child another name in each stack.
+    text = format_json([finding.path, finding.live])
+    for name in sorted(filter(None, names), key=len, reverse=True):
+        if name in text:
+            # Only where no letter or digit adjoins it: `Shop` in `Shop-logs`, but not in `Shopping`.
+            text = re.sub(rf"(?<![^\W_]){re.escape(name)}(?![^\W_])", "*", text)
+    return hash_shown_value(text)[:16]
+
+
+def _list_other_accounts(finding: Finding, own: str) -> tuple[str, ...]:
+    """Return the first account ids that only the live value names, other than `own`."""
+    live = set(_ACCOUNT_ID.findall(format_json(finding.live)))
+    expected = set(_ACCOUNT_ID.findall(format_json(finding.expected)))
+    return tuple(sorted(live - expected - {own})[:_MAX_OTHER_ACCOUNTS])

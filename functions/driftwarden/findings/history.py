@@ -72,7 +72,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
         destroyed_at: When a scan first found that state deleted; empty while it exists.
         failed_status: See `StateOrigin.failed_status`. It stays while the operation is retried.
         nested: Names of the nested stacks, each kept until a scan has reported it as destroyed.
-        coverage: The declared paths that were and were not compared, by logical id (`compared_paths.py`).
+        coverage: The declared paths that were and were not compared, by logical id (`coverage.py`).
         withheld_reads: The logical ids whose withheld reads were announced (see `withheld.py`).
         coverage_release: The release that recorded `coverage`.
         settled_reverts: Ids of the unconfirmed reverts that a scan confirmed or reported as ineffective.

@@ -1,11 +1,17 @@
-"""Records in a finding history when its stack and each of its resources were last scanned."""
+"""Records in a finding history a summary of the last scan, and when each resource was last scanned."""
 
-from typing import Any
+from typing import Any, Final
 
+from driftwarden.core.exit_codes import INCOMPLETE
+from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.model import NotComparedCause
-from driftwarden.findings.history import OTHER_RESOURCES, FindingHistory
-from driftwarden.findings.last_scan import summarize_scan
+from driftwarden.findings.history import OTHER_RESOURCES, FindingHistory, LastScan
+from driftwarden.reports.display import format_gap, list_unsupported, list_warnings, sort_gaps
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import build_html_key, build_latest_key, build_report_key
+
+_MAX_GAPS: Final = 10
+_MAX_GAP_LENGTH: Final = 300
 
 
 def record_scan(history: FindingHistory, document: ScanReport) -> FindingHistory:
@@ -66,3 +72,48 @@ def _track_read_times(history: FindingHistory, document: ScanReport) -> dict[str
         return history.read_at | dict.fromkeys(compared, document.started_at)
     earlier_times = {name: history.get_read_time(name) for name in sorted(unsettled)}
     return {OTHER_RESOURCES: document.started_at} | earlier_times
+
+
+def summarize_scan(report: ScanReport) -> LastScan:
+    """Return the outcome, coverage and location of a full or failed scan."""
+    resources = None
+    checked = None
+    problem = ""
+    if report.error:
+        problem = f"{report.error.error_class}: {report.error.message}"
+    else:
+        resources = report.summary.resources
+        checked = report.summary.checked
+
+    gaps = _list_gaps(report)
+    return LastScan(
+        exit_status=report.exit_status,
+        resources=resources,
+        checked=checked,
+        problem=problem,
+        # The end of a gap's text says how to fix it.
+        gaps=[shorten_middle(gap, _MAX_GAP_LENGTH) for gap in gaps[:_MAX_GAPS]],
+        gap_count=len(gaps),
+        report_key=_select_report_key(report),
+        scanner=report.scanner,
+    )
+
+
+def _list_gaps(report: ScanReport) -> list[str]:
+    gaps = []
+    if not report.resources and not report.error:
+        gaps.append("The stack has no resource to compare.")
+    if report.during_deployment:
+        gaps.append(f"The scan ran during a deploy: {report.during_deployment}")
+    gaps.extend(list_warnings((), report.resources))
+    gaps.extend(list_unsupported(report.resources))
+    gaps.extend(format_gap(resource, gap) for resource, gap in sort_gaps(report.resources))
+    return gaps
+
+
+def _select_report_key(report: ScanReport) -> str:
+    # A scanner always stores the HTML page if findings are open.
+    has_page = not report.error and (report.findings or report.exit_status == INCOMPLETE)
+    if has_page:
+        return build_html_key(build_report_key(report.stack_id, report.finished_at, report.scan_id))
+    return build_latest_key(report.stack_id)

@@ -4,29 +4,28 @@ A missing stack counts as destroyed only if its region could be listed. For exam
 stay in the inventory while its reader role cannot be assumed.
 
 The inventory's stacks are its members. A source is one account's CloudFormation, or one cdkd state bucket.
+
+The result also describes the accounts, state buckets, regions and stacks that discovery could not use.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.core.arns import get_arn_account
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId, StackRef
-from driftwarden.fleet.discovery_failures import (
-    build_duplicate_failure,
-    build_missing_region_failure,
-    describe_region,
-    list_unreadable_places,
-)
 from driftwarden.fleet.inventory import (
+    NEW_ACCOUNT_SUFFIX,
+    REGION_SEPARATOR,
     DiscoveryFailure,
     FleetMember,
     MemberAccounts,
     StackInventory,
 )
-from driftwarden.fleet.listing import StackListing, is_valid_ref
+from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, is_valid_ref
 from driftwarden.fleet.sources import StateSource
 from driftwarden.reports.document import Notice
 
@@ -69,7 +68,7 @@ def refresh_inventory(
     """
     builder = _MemberBuilder(previous, now, has_new_selection=has_new_selection)
     members, stack_failures = _collect_members(listings, builder)
-    failures = [*accounts.failures, *list_unreadable_places(listings, previous, accounts), *stack_failures]
+    failures = [*accounts.failures, *_list_unreadable_places(listings, previous, accounts), *stack_failures]
 
     # The start of an outage later dates the stacks that appear, but a new selection can add older ones.
     outage_start = _UNKNOWN_TIME if has_new_selection else now
@@ -138,7 +137,7 @@ class _MemberBuilder:
             return _UNKNOWN_TIME
         if (
             source.account in self._readable_accounts
-            and describe_region(source, region) not in self._failed_places
+            and _describe_region(source, region) not in self._failed_places
         ):
             return self._now
         return self._outage_starts.get((source.key, region), _UNKNOWN_TIME)
@@ -156,9 +155,9 @@ def _collect_members(
         for ref in filter(source.includes, listing.refs):
             member = builder.build(source, ref, listing)
             if not ref.region:
-                failures.append(build_missing_region_failure(source, ref))
+                failures.append(_build_missing_region_failure(source, ref))
             elif member.stack_id in members:
-                failures.append(build_duplicate_failure(members[member.stack_id], member))
+                failures.append(_build_duplicate_failure(members[member.stack_id], member))
             else:
                 members[member.stack_id] = member
     return members, failures
@@ -201,3 +200,64 @@ def _list_readable_accounts(listings: Mapping[StateSource, StackListing]) -> lis
     roles = {source.role_arn for source in listings}
     roles -= {source.role_arn for source, listing in listings.items() if listing.has_failed}
     return sorted(get_arn_account(role) for role in roles if role)
+
+
+def _list_unreadable_places(
+    listings: Mapping[StateSource, StackListing], previous: StackInventory, accounts: MemberAccounts
+) -> list[DiscoveryFailure]:
+    """Return one failure per unreadable source or region. A role that fails for both sources counts once."""
+    failures: dict[tuple[str | None, str, str], DiscoveryFailure] = {}
+    by_source: Mapping[Any, list[FleetMember]] = group_by(previous.members, lambda member: member.source_key)
+    for source, listing in listings.items():
+        members = by_source.get(source.key, ())
+        for region, reason in listing.problems.items():
+            stacks = sum(region in (WHOLE_SOURCE, member.region) for member in members)
+            key = (source.role_arn, region, reason)
+            if key in failures:
+                stacks += failures[key].stacks
+            name = _describe_place(source, region, accounts)
+            failures[key] = DiscoveryFailure(source=name, reason=reason, stacks=stacks)
+    return [*failures.values(), *_retain_regional_failures(listings, previous)]
+
+
+def _retain_regional_failures(
+    listings: Mapping[StateSource, StackListing], previous: StackInventory
+) -> Iterator[DiscoveryFailure]:
+    """Keep the denied regions of an unreadable source, so that they do not alert again when it recovers."""
+    unreadable = {str(source) for source, listing in listings.items() if listing.has_failed}
+    for failure in previous.gaps:
+        source, has_region, _ = failure.source.partition(REGION_SEPARATOR)
+        if has_region and source in unreadable:
+            yield failure
+
+
+def _describe_place(source: StateSource, region: str, accounts: MemberAccounts) -> str:
+    if region != WHOLE_SOURCE:
+        return _describe_region(source, region)
+    if source.role_arn in accounts.added_at:
+        return f"{source}{NEW_ACCOUNT_SUFFIX}"
+    return str(source)
+
+
+def _describe_region(source: StateSource, region: str) -> str:
+    """Return the `DiscoveryFailure.source` of one region."""
+    return f"{source}{REGION_SEPARATOR}{region}"
+
+
+def _build_missing_region_failure(source: StateSource, ref: StackRef) -> DiscoveryFailure:
+    """Return the failure for a cdkd stack whose legacy state names no region."""
+    return DiscoveryFailure(
+        source=f"{source}, stack {ref.name}",
+        reason="Its state file has no region. Deploy a change to migrate it.",
+    )
+
+
+def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> DiscoveryFailure:
+    """Return the failure for a cdkd stack that has state in two locations."""
+    locations = (
+        f"{member.state_bucket or 'the default bucket'}/{member.state_prefix}" for member in (first, second)
+    )
+    return DiscoveryFailure(
+        source=f"stack {second.stack} in {second.region} of account {second.account}",
+        reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; delete the other.",
+    )

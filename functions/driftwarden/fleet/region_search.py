@@ -1,10 +1,18 @@
-"""Searches the regions of an account for the main stack of a deployment."""
+"""Searches the regions of an account for the main stack of a deployment.
+
+The region is cached between runs of the CLI.
+"""
 
 from __future__ import annotations
 
+import os
+import time
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import quote
 
 from botocore.exceptions import ClientError
 
@@ -21,9 +29,13 @@ from driftwarden.core.deployment_outputs import (
 )
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DeploymentUnavailable
 from driftwarden.core.installation import Installation
-from driftwarden.fleet.region_cache import NO_REGION, RegionCache
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.state.cloudformation.api import is_missing_stack
+
+CACHE_ENV_VAR: Final = "DRIFTWARDEN_CACHE_DIR"
+_NO_REGION: Final = "none"
+"""The entry after a search that found no deployment."""
+_NO_REGION_SECONDS: Final = 3600
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -109,12 +121,12 @@ def find_main_stack(clients: Clients, name: str, *, trusts_absence: bool) -> tup
             f"Allow cloudformation:DescribeStacks on it or, if it has moved, delete {cache.path}."
         )
 
-    is_absent = trusts_absence and cached == NO_REGION and not found.stacks
+    is_absent = trusts_absence and cached == _NO_REGION and not found.stacks
     if not is_absent and cached not in found.complete_regions:
         other_regions = set(list_enabled_regions(clients, fails_fast=True)) - likely_regions
         found = found.merge(_search(name, other_regions, clients.probe_client))
         if not found.stacks and not found.find_inconclusive_region(clients.region):
-            cache.store(NO_REGION)
+            cache.store(_NO_REGION)
     if not found.stacks:
         raise _build_not_found_error(clients, name, found)
 
@@ -188,3 +200,28 @@ def describe_stack(client: Any, name: str) -> DescribedStack | None:
         outputs={output["OutputKey"]: output["OutputValue"] for output in stack.get("Outputs", [])},
         parameters=frozenset(parameter["ParameterKey"] for parameter in stack.get("Parameters", [])),
     )
+
+
+class RegionCache:
+    """The cache file of one account and deployment name. A file that cannot be used is ignored."""
+
+    def __init__(self, account: str, name: str) -> None:
+        root = Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"))  # noqa: PTH111
+        key = f"{account}_{name}"
+        if endpoint := os.environ.get("AWS_ENDPOINT_URL"):
+            key += f"_{endpoint}"  # Emulators reuse account ids.
+        self.path = Path(os.environ.get(CACHE_ENV_VAR) or root / "driftwarden", quote(key, safe=""))
+
+    def load(self) -> str:
+        """Return the stored text, or "" if there is none. `_NO_REGION` expires after an hour."""
+        with suppress(OSError, ValueError):
+            text = self.path.read_text(encoding="ascii").strip()
+            if text != _NO_REGION or 0 <= time.time() - self.path.stat().st_mtime < _NO_REGION_SECONDS:
+                return text
+        return ""
+
+    def store(self, region: str) -> None:
+        """Store a region or `_NO_REGION`."""
+        with suppress(OSError):
+            self.path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            self.path.write_text(region, encoding="ascii")

@@ -1,11 +1,14 @@
 """Say in words how to keep an edit, where no file is patched: in `predeploy`, and for CDK apps.
 
 Advice is a phrase and the value that is shown after it, such as `set DelaySeconds to` and `9`.
+
+For a CDK app, the value names constructs in place of generated ids.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import re
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
@@ -14,10 +17,11 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.list_diff import diff_lists
-from driftwarden.core.model import ABSENT, SourceKind, StackState
+from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackState
+from driftwarden.core.property_paths import map_leaves
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
-from driftwarden.keep.construct_placeholders import insert_construct_paths
 from driftwarden.keep.declared_values import find_unset_block, to_declared_value
+from driftwarden.keep.identifiers import DISTINCTIVE
 from driftwarden.keep.merge import DeclarationMerger
 from driftwarden.keep.pairing import wrap_in_list
 from driftwarden.resources.registry import list_watched_names
@@ -55,7 +59,7 @@ def advise(
             advice = f"change {format_path(finding.path)}"
             value = redactor.redact(changes)
 
-    with_construct_paths = insert_construct_paths(value, scanner.state.records.values())
+    with_construct_paths = _insert_construct_paths(value, scanner.state.records.values())
     return advice, redactor.redact(with_construct_paths)
 
 
@@ -157,3 +161,31 @@ def _subtract(value: Any, other: Any) -> Any:
     if value == other or (isinstance(other, list) and value in other):
         return ABSENT
     return value
+
+
+def _insert_construct_paths(value: Any, records: Iterable[ResourceState]) -> Any:
+    """Replace ids and ARNs with `<Shop/Jobs/Resource>` and `<Shop/Jobs/Resource.Arn>`."""
+    placeholders = _build_placeholders(records)
+    longest_first = sorted(placeholders, key=len, reverse=True)
+    alternatives = "|".join(map(re.escape, longest_first))
+    pattern = re.compile(rf"(?<![\w.-])({alternatives})(?![\w-])")
+
+    def replace_ids(leaf: Any) -> Any:
+        if not isinstance(leaf, str):
+            return leaf
+        return pattern.sub(lambda match: placeholders.get(match[0], ""), leaf)
+
+    return map_leaves(value, replace_ids)
+
+
+def _build_placeholders(records: Iterable[ResourceState]) -> dict[str, str]:
+    """Return the placeholder for each id and ARN of the resources."""
+    placeholders = {}
+    # A policy can have the id of its resource. Policies come first, so that the resource overwrites them.
+    for record in sorted(records, key=lambda record: not record.resource_type.endswith("Policy")):
+        construct = record.construct_path or record.logical_id
+        for attribute, text in record.attributes.items():
+            if attribute.endswith("Arn") and isinstance(text, str):
+                placeholders[text] = f"<{construct}.{attribute}>"
+        placeholders[record.source_id or record.physical_id] = f"<{construct}>"
+    return {text: placeholder for text, placeholder in placeholders.items() if DISTINCTIVE.fullmatch(text)}

@@ -11,6 +11,8 @@ Suppose that `DelaySeconds` must change from 1 to 9. What is edited depends on i
 from __future__ import annotations
 
 import json
+import math
+import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
@@ -20,19 +22,33 @@ from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import TemplateDraft
+from driftwarden.keep.eligibility import build_secret_refusal
 from driftwarden.keep.expression_inputs import list_inputs
 from driftwarden.keep.list_plan import Element, order_list_edits, plan_list_change
 from driftwarden.keep.pairing import normalize
-from driftwarden.keep.parameters import check_credential_name, format_parameter_value
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.text import TemplateEdit, TemplateText
+from driftwarden.secrets import MASK
+from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.secrets.entropy import is_opaque
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.functions import to_text
+from driftwarden.state.template.parser import has_no_echo
 
 _NO_VALUE: Final = {"Ref": "AWS::NoValue"}
 _TRUE_BRANCH: Final = 1
 _FALSE_BRANCH: Final = 2
+
+_CONSTRAINTS: Final[Mapping[str, Callable[[str, Any], object]]] = {
+    "Type": lambda text, kind: "Number" not in kind or math.isfinite(float(text)),
+    "AllowedValues": lambda text, allowed: text in normalize(allowed),
+    "AllowedPattern": lambda text, pattern: re.fullmatch(pattern, text),
+    "MinLength": lambda text, limit: len(text) >= int(limit),
+    "MaxLength": lambda text, limit: len(text) <= int(limit),
+    "MinValue": lambda text, limit: float(text) >= float(limit),
+    "MaxValue": lambda text, limit: float(text) <= float(limit),
+}
+"""The test for each keyword of a parameter's declaration."""
 
 
 class ExpressionEditor:
@@ -188,7 +204,7 @@ class ExpressionEditor:
         entry = get_value(self._draft.source.document, path)
         if entry is ABSENT:
             raise Refusal("The value comes from a mapping entry that cannot be determined")
-        check_credential_name(path[-1], new)
+        _check_credential_name(path[-1], new)
 
         literal_editor = ExpressionEditor(self._draft, _build_literal)  # Mappings allow no references.
         literal_editor.change(path, entry, old, new)
@@ -218,7 +234,7 @@ class ExpressionEditor:
 
     def _change_parameter(self, name: str, new: Any) -> None:
         template = self._draft.source
-        self.parameters[name] = format_parameter_value(name, template.parameters[name], new)
+        self.parameters[name] = _format_parameter_value(name, template.parameters[name], new)
         if name in iter_strings(template.document.get("Rules")):
             self.notes.append(f"Check that the template's Rules allow the new value of the parameter {name}.")
 
@@ -285,3 +301,42 @@ def _build_literal(value: Any, _old_expression: Any) -> Any:
 
 def _is_call(expression: Any, function: str) -> bool:
     return get_value(expression, (function,)) is not ABSENT
+
+
+def _format_parameter_value(name: str, declaration: Mapping[str, Any], value: Any) -> str:
+    """Return a value as a deploy passes it, such as `80,443` for `[80, 443]`.
+
+    Raises:
+        Refusal: The parameter is secret, is read from Parameter Store, or does not allow the value.
+    """
+    if "SSM::Parameter::Value" in declaration["Type"]:
+        raise Refusal(f"The parameter {name} reads the value from Parameter Store", "Change it there")
+    if has_no_echo(declaration):
+        raise Refusal(f"The parameter {name} has NoEcho", "Pass the live value yourself when you deploy")
+    _check_credential_name(name, value)
+
+    if isinstance(value, list):
+        texts = normalize(value)
+    elif isinstance(value, str):
+        texts = [value]
+    else:
+        texts = [normalize(value)]
+
+    for keyword in _CONSTRAINTS:
+        if keyword in declaration and not _meets_constraint(texts, keyword, declaration[keyword]):
+            raise Refusal(f"The {keyword} of the parameter {name} does not allow the value", "Widen it first")
+    return ",".join(map(str, texts))
+
+
+def _check_credential_name(name: str, value: Any) -> None:
+    """Refuse a credential that only the name of its parameter or mapping entry reveals."""
+    if mask_credentials(value, (name,), "", lambda _: MASK) != value:
+        raise build_secret_refusal()
+
+
+def _meets_constraint(texts: list[str], keyword: str, constraint: Any) -> bool:
+    is_allowed = _CONSTRAINTS[keyword]
+    try:
+        return all(is_allowed(text, constraint) for text in texts)
+    except (TypeError, ValueError, re.error):
+        return False

@@ -4,23 +4,27 @@ The sender is a fleet, a listed stack, an account or a rule file. Its stored rec
 
 A message is recorded after it is published, so a crash can repeat an alert, but cannot lose it. A page is a
 message to the urgent topic. It opens an incident (see `incidents.py`).
+
+The updates that need no alert are queued for the next digest.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
+from itertools import chain, islice
 from typing import TypeVar
 
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.sent import Incident
 from driftwarden.findings.store import StoredRecord
-from driftwarden.notifications.causes import Update
+from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.context import SenderContext
-from driftwarden.notifications.deferral import queue_updates
+from driftwarden.notifications.digest.queue import MAX_BATCH_SIZE, QueuedChange, queue_changes
 from driftwarden.notifications.incidents import build_incident
 from driftwarden.notifications.outcome import DeliveryOutcome, ErrorLog
 from driftwarden.notifications.policy import DeliveryPlan, decide
@@ -106,7 +110,7 @@ def _queue_deferred(
 ) -> tuple[DeliveryPlan, set[StackId]]:
     """Queue the updates for the digest. If that fails, return them as held, with their stacks."""
     try:
-        queue_updates(bucket, decision.deferred)
+        _queue_updates(bucket, decision.deferred)
     except Exception as error:
         errors.add_publish_error(error)
         stacks = {update.stack for update in decision.deferred if update.stack}
@@ -142,3 +146,57 @@ def _complete_situation(
     if isinstance(sender_record.record, FindingHistory):
         return replace(situation, loaded_stacks={sender_record.record.stack_id})
     return replace(situation, loaded_stacks={None})
+
+
+def _queue_updates(bucket: ReportBucket, updates: Sequence[Update]) -> None:
+    """Store the changes of the updates for the topic. The digest sends them to chat too.
+
+    Raises:
+        PublishError: s3:PutObject failed.
+    """
+    deleted = {update.stack for update in updates if update.cause.kind == "destroyed"}
+    changes = chain.from_iterable(
+        _iter_changes(update, is_deleted=update.stack in deleted)
+        for update in updates
+        if update.route is Route.TOPIC
+    )
+    while batch := list(islice(changes, MAX_BATCH_SIZE)):
+        queue_changes(bucket, batch)
+
+
+def _iter_changes(update: Update, *, is_deleted: bool) -> Iterator[QueuedChange]:
+    stack = update.stack
+    if stack is None:
+        return
+    create = partial(
+        QueuedChange,
+        account=stack.account,
+        region=stack.region,
+        stack=stack.name,
+        source=stack.source,
+        owner=update.owner,
+    )
+    changes = update.changes
+    if changes is None:
+        seen_at = update.first_seen or update.alert_record.at
+        yield create(id=seen_at, seen_at=seen_at, action="stackDeleted", severity=SeverityLevel.LOW)
+        return
+
+    for change in changes.items:
+        action = change.action
+        if is_deleted and action == "ended":
+            action = "stackDeleted"
+        is_news = update.change != "attributed" or change.is_named_late
+        if is_news and not change.is_hidden:
+            yield create(
+                id=f"{update.id}-{change.revision}",
+                seen_at=change.seen_at,
+                action=action,
+                severity=change.level,
+                finding_id=changes.finding_id,
+                logical_id=changes.logical_id,
+                resource_type=changes.resource_type,
+                path=changes.path,
+                authors=list(change.names),
+                summary=change.summary,
+            )

@@ -3,22 +3,28 @@
 An update with news has one of four outcomes. It is due, and goes into a message. It is deferred, and goes
 into the next digest. It is held, and a later delivery decides again. Or it is silent, and is only recorded
 because a rule hides it or another message stands for it.
+
+The due updates and reminders are arranged into the messages of each route, with pages first.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Final
 
+from driftwarden.core.grouping import group_by
 from driftwarden.findings.sent import IncidentMember, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Silence, Update
-from driftwarden.notifications.grouping import Message
+from driftwarden.notifications.grouping import Message, group_updates
 from driftwarden.notifications.holds import HoldRules
-from driftwarden.notifications.incidents import find_ended_members, split_repeated_pages
+from driftwarden.notifications.incidents import find_ended_members, name_page, split_repeated_pages
 from driftwarden.notifications.reminders import build_reminders
-from driftwarden.notifications.routing import build_messages
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.timing import Timing, TimingRule, mark_deferred
+
+_ALL_OWNERS: Final = ""
+"""The `Message.owner` on a route that all owners share."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,7 +119,7 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     released = {(update.stack, update.id) for update in due if update.hold and update.route is not Route.CHAT}
     to_remind = [u for u in divided.unchanged if (u.stack, u.id) not in released]
     reminders = list(build_reminders(to_remind, sent, situation))
-    messages = [*repeated_pages, *build_messages(due, reminders, situation)]
+    messages = [*repeated_pages, *_build_messages(due, reminders, situation)]
     ended_members = _find_ended_members(divided.urgent, sent, situation)
     return DeliveryPlan(messages, news.silent, news.held, ended_members, news.deferred)
 
@@ -154,3 +160,61 @@ def _find_ended_members(
     if situation.is_run:
         run_started = situation.run_started or situation.now
     return find_ended_members(sent.incidents, urgent, situation.loaded_stacks, run_started)
+
+
+def _build_messages(
+    due: Sequence[Update], reminders: Sequence[Message], situation: Situation
+) -> Iterator[Message]:
+    """Yield the messages of each route. Those of all owners share the urgent topic and chat."""
+    by_route = group_by(due, lambda update: update.route)
+    for page in _group_news(Route.URGENT, _ALL_OWNERS, by_route.get(Route.URGENT, []), situation):
+        yield name_page(page, situation.fleet)
+    for route in (Route.CHAT, Route.TOPIC):
+        news = by_route.get(route, [])
+        own_reminders = [reminder for reminder in reminders if reminder.route is route]
+        if not situation.fleet and own_reminders:
+            yield from _join_reminder(route, news, own_reminders[0])
+            continue
+        by_owner = {_ALL_OWNERS: news}
+        if route is Route.TOPIC:
+            by_owner = group_by(news, lambda update: update.owner)
+        for owner, own in by_owner.items():
+            yield from _group_news(route, owner, own, situation)
+        yield from own_reminders
+
+
+def _join_reminder(route: Route, news: Sequence[Update], reminder: Message) -> Iterator[Message]:
+    """A listed stack has one alert for what is new and what is still open."""
+    # What the topic is reminded of can be news for chat.
+    news_ids = {update.id for update in news if route is Route.CHAT}
+    still_open = [update for update in reminder.updates if update.id not in news_ids]
+    for message in group_updates(route, reminder.owner, (*news, *still_open)):
+        has_reminder = any(update.change == "unchanged" for update in message.updates)
+        if has_reminder:
+            yield replace(message, interval=reminder.interval)
+        else:
+            yield message
+
+
+def _group_news(route: Route, owner: str, updates: list[Update], situation: Situation) -> Iterator[Message]:
+    """Yield the messages for news. What a fleet's first scans found shares one message, the inventory."""
+    inventory = []
+    others = []
+    for update in updates:
+        if situation.is_in_inventory(update):
+            inventory.append(update)
+        else:
+            others.append(update)
+
+    yield from group_updates(route, owner, others)
+    if inventory:
+        stacks = situation.watched_stacks
+        accounts = {stack.account for stack in stacks}
+        yield Message(
+            route,
+            owner,
+            "inventory",
+            inventory,
+            watched_stack_count=len(stacks),
+            watched_account_count=len(accounts),
+        )

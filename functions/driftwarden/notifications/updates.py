@@ -1,6 +1,10 @@
 """Lists how the findings, problems and notices of a stored record differ from their last alerts. No I/O.
 
 Each route remembers its own last alerts, so a finding can be unchanged for the topic and new for chat.
+
+Each new value and each end of a finding has a revision number, so an alert that is held or fails stays due.
+For example, a port is opened (revision 1) and closed (revision 2) while SNS is down. Neither was sent, so the
+result is a `transient` update with the severity of revision 1.
 """
 
 from __future__ import annotations
@@ -14,17 +18,20 @@ from typing import Final
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.facts import FactRecord, Problem
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.sent import SentAlert
+from driftwarden.findings.model import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.findings.sent import IN_DIGEST, SentAlert
 from driftwarden.notifications.causes import (
     DAILY,
     ENDED_PROBLEM,
     WEEKLY,
     Cause,
+    Hold,
     Route,
     Update,
+    get_cause,
 )
-from driftwarden.notifications.finding_updates import FindingComparison
-from driftwarden.notifications.update_builder import UpdateBuilder
+from driftwarden.notifications.changes import ChangeReader
+from driftwarden.notifications.update_builder import UpdateBuilder, find_hold, is_live
 from driftwarden.notifications.urgent import list_urgent_updates
 
 _NO_TIME: Final = ""
@@ -90,7 +97,7 @@ def _list_route_updates(record: FactRecord, now: str, owner: str, route: Route) 
         return updates
 
     for finding in record.findings:
-        updates.extend(FindingComparison(builder, record, finding).list_updates())
+        updates.extend(_FindingComparison(builder, record, finding).list_updates())
     return updates
 
 
@@ -118,3 +125,161 @@ def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Updat
     else:
         alert_record = SentAlert(revision=problem.revision, at=builder.now, level=problem.severity)
         yield create(change="new", cause=cause, alert_record=alert_record)
+
+
+class _FindingComparison:
+    """A finding, and the last alert about it that the builder's route has received."""
+
+    def __init__(self, builder: UpdateBuilder, history: FindingHistory, finding: TrackedFinding) -> None:
+        self._builder = builder
+        self._finding = finding
+        self._last_alert = builder.last_alerts.get(finding.revisions.id)
+        self._was_open = self._last_alert is not None and self._last_alert.is_open
+        self._unsent_value = _find_unsent_value(finding, self._last_alert)
+        self._is_destroyed = bool(history.destroyed_at)
+        self._changes = ChangeReader(history, finding, self._last_alert, builder.now)
+
+    def list_updates(self) -> list[Update]:
+        """List the finding's news, and an `unchanged` update if no news about its value is due."""
+        if not self._finding.is_open:
+            updates = list(self._iter_closed())
+        elif self._is_destroyed:
+            return self._list_updates_of_destroyed_stack()
+        else:
+            updates = [*self._iter_past_value(), *self._iter_open()]
+        return [*self._iter_attributed(), *map(self._add_changes, updates)]
+
+    def _list_updates_of_destroyed_stack(self) -> list[Update]:
+        """List an open finding's last news, which ends with the deletion of its stack."""
+        finding = self._finding
+        updates = list(self._iter_past_value())
+        if self._was_open or self._unsent_value:
+            closure = replace(finding.closure, remains_live=True)
+            removed = replace(finding, state=FindingState.REMOVED, closure=closure)
+            alert_record = self._builder.build_end_record(removed)
+            hold = find_hold(removed, None)
+            updates.append(
+                self._builder.describe(removed, "destroyed", get_cause(removed), alert_record, hold=hold)
+            )
+        changes = self._changes.read_until_deletion()
+        return [replace(update, changes=changes) for update in updates]
+
+    def _iter_past_value(self) -> Iterator[Update]:
+        """Yield an unsent value that a less severe one has replaced."""
+        finding = self._finding
+        value = self._unsent_value
+        if value and value.digest != finding.digest and value.level.rank < finding.level.rank:
+            alert_record = SentAlert(
+                revision=value.revision, at=self._builder.now, level=value.level, digest=value.digest
+            )
+            yield self._builder.describe_past_value(finding, value, alert_record)
+
+    def _iter_open(self) -> Iterator[Update]:
+        finding = self._finding
+        if not finding.assessment.is_drift:
+            return
+
+        # An alert about an earlier end says nothing about the open finding.
+        last_alert = self._last_alert if self._was_open else None
+        is_unannounced = last_alert is None and finding.revisions.current is not None
+        if self._unsent_value or is_unannounced or finding.revisions.pending_since:
+            news = self._builder.describe_news(finding, last_alert)
+            yield news
+            if news.is_due:
+                return
+        if last_alert:
+            yield self._describe_unchanged(last_alert)
+
+    def _describe_unchanged(self, last_alert: SentAlert) -> Update:
+        finding = self._finding
+        if not finding.is_scan_health:
+            period = ""
+        elif last_alert.grouping == "inventory" or finding.logical_id == COVERAGE_GAP_ID:
+            period = WEEKLY
+        else:
+            period = DAILY
+        return self._builder.describe(
+            finding, "unchanged", get_cause(finding), last_alert, reminder_period=period
+        )
+
+    def _iter_closed(self) -> Iterator[Update]:
+        finding = self._finding
+        if self._unsent_value and not is_live(finding):
+            # It ended before its value was sent, so one update tells of both.
+            alert_record = self._builder.build_end_record(finding)
+            yield self._builder.describe_past_value(finding, self._unsent_value, alert_record)
+            return
+
+        yield from self._iter_past_value()
+        has_only_setting_changed = not (finding.revisions.values and finding.end_reason)
+        if (self._was_open or self._unsent_value) and not has_only_setting_changed:
+            yield self._describe_end()
+        elif self._changes.has_undo_under_rule:
+            # The team wanted the hidden value, so its loss keeps the finding's severity.
+            cause = get_cause(finding)._replace(is_over=False)
+            yield self._builder.describe(finding, "ended", cause, self._builder.build_end_record(finding))
+
+    def _describe_end(self) -> Update:
+        finding = self._finding
+        was_value_sent = self._unsent_value is None
+        hold = find_hold(finding, self._last_alert)
+        if hold is None and was_value_sent and finding.revisions.is_end_unchecked:
+            hold = Hold.UNCHECKED
+
+        # One new rule can end a finding in many stacks. They are scanned at different times, so the ends of
+        # findings that shared an alert would repeat the alert about the rule all day.
+        needs_no_message = False
+        if self._last_alert and was_value_sent and finding.state is FindingState.IGNORED:
+            needs_no_message = self._last_alert.grouping not in ("", IN_DIGEST)
+
+        alert_record = self._builder.build_end_record(finding)
+        return self._builder.describe(
+            finding, "ended", get_cause(finding), alert_record, hold=hold, needs_no_message=needs_no_message
+        )
+
+    def _add_changes(self, update: Update) -> Update:
+        """Return an update with what `timing.py` needs. A failed or incomplete scan has no author."""
+        if update.change == "unchanged" or self._finding.is_scan_health:
+            return update
+        changes = self._changes
+        return replace(
+            update,
+            alert_record=replace(update.alert_record, pending_revisions=changes.list_still_pending()),
+            changes=changes.read_unsent(),
+            notes=tuple(changes.iter_notes()),
+        )
+
+    def _iter_attributed(self) -> Iterator[Update]:
+        """Yield an update if an author has become final since its alert, so that the sender learns it."""
+        sent = self._last_alert
+        pending = self._changes.list_still_pending()
+        if sent is None or pending == sent.pending_revisions:
+            return
+        finding = self._finding
+        alert_record = replace(sent, pending_revisions=pending)
+        changes = self._changes.read_attributed()
+        yield self._builder.describe(finding, "attributed", get_cause(finding), alert_record, changes=changes)
+
+
+def _find_unsent_value(finding: TrackedFinding, sent: SentAlert | None) -> ConfirmedValue | None:
+    """Return the most severe value that a scan confirmed after the last alert."""
+    if sent and sent.is_open and _was_replaced_by_ignored_value(finding, sent):
+        return None
+
+    # The values are in descending order of severity.
+    for value in finding.revisions.values:
+        if sent is None or value.revision > sent.revision:
+            return value
+    return None
+
+
+def _was_replaced_by_ignored_value(finding: TrackedFinding, sent: SentAlert) -> bool:
+    """Return whether the only revisions since an alert are a value that a rule hides, and the end.
+
+    The hidden value has a revision because its author was confirmed late, which the scanner handles in
+    `findings/ends.py`. A route that knows the value before it needs only the end.
+    """
+    if finding.state is not FindingState.OVERWRITTEN or finding.revisions.number != sent.revision + 2:
+        return False
+    edit = finding.revisions.find_edit(sent.revision + 1)
+    return edit is not None and edit.is_trusted

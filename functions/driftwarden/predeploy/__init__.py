@@ -6,5 +6,5 @@
 2. A scan finds the manual edits of the deployed stacks.
 3. `deployment.py`, `update.py` and `resource_changes.py` work out what the deployment does to each resource.
 4. `verdicts.py` decides what that means for each edit.
-5. `predictions.py` masks the secrets, and `formats.py` renders the result.
+5. `check.py` masks the secrets, and `formats.py` renders the result.
 """

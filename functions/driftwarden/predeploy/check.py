@@ -2,21 +2,37 @@
 
 Suppose that someone changed a queue's `DelaySeconds` from 1 to 9. The scan finds that edit. If the new
 template has 5, the edit is overwritten, and if it has 9, the edit is adopted. `verdicts.py` has all cases.
+
+A `Prediction` masks what either template keeps secret. For example, if the new template replaces a plain
+password with a secret reference, only the new one may show that the live value must be masked.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.compare.elements import get_element, get_property, has_pairs, unwrap_pair
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.exit_codes import get_not_compared_cause
-from driftwarden.core.findings import ResourceResult, SuppressionKind
-from driftwarden.core.model import NotComparedCause, Outcome, Properties, ResourceState, StackRef, StackState
+from driftwarden.core.findings import Finding, Kind, ResourceResult, SuppressionKind
+from driftwarden.core.model import (
+    ABSENT,
+    NotComparedCause,
+    Outcome,
+    Path,
+    Properties,
+    ResourceState,
+    StackRef,
+    StackState,
+)
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted
 from driftwarden.keep.adoption import AdoptionChecker
+from driftwarden.keep.advice import advise
 from driftwarden.keep.changes import ResourceChange
 from driftwarden.keep.no_echo import register_no_echo
 from driftwarden.predeploy.deployed import AccountAccess
@@ -24,7 +40,6 @@ from driftwarden.predeploy.deployment import PlannedDeploy
 from driftwarden.predeploy.new_stack import AssetFinder, NewStack, find_no_asset
 from driftwarden.predeploy.operation import explain_reset, iter_operation_results, report_operation
 from driftwarden.predeploy.other_declarations import WrittenResources
-from driftwarden.predeploy.predictions import build_prediction
 from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict, Prediction, StackPrediction
 from driftwarden.predeploy.verdicts import VerdictRules
 from driftwarden.reports.display import format_resource
@@ -34,7 +49,17 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_with_details
-from driftwarden.secrets import LiveResolver, Redactor, register_live_secrets, resolve_baseline
+from driftwarden.secrets import (
+    MASK,
+    LiveResolver,
+    Redactor,
+    ResolvedBaseline,
+    build_finding,
+    mask_value,
+    register_live_secrets,
+    resolve_baseline,
+)
+from driftwarden.secrets.findings import MASKED_VALUE
 from driftwarden.state.source import StackSource
 from driftwarden.state.template.unknowns import UnknownReasons
 
@@ -201,7 +226,7 @@ def _predict_edits(stack: _EvaluatedStack, find_asset: AssetFinder) -> Iterator[
         is_foreign = suppression and suppression.kind is SuppressionKind.OTHER_STACK
         # What another stack attaches is not an edit, so it must not fail every update.
         if not is_foreign or decision.verdict is DeployVerdict.OVERWRITTEN:
-            yield build_prediction(scanner, result, difference, stack.get_new_record(result), decision)
+            yield _build_prediction(scanner, result, difference, stack.get_new_record(result), decision)
 
 
 def _predict_resets(stack: _EvaluatedStack, find_asset: AssetFinder) -> Iterator[Prediction]:
@@ -211,7 +236,7 @@ def _predict_resets(stack: _EvaluatedStack, find_asset: AssetFinder) -> Iterator
         logical_id = result.record.logical_id
         old = scanner.state.records[logical_id]
         if reset := explain_reset(old, difference, stack.changes.get(logical_id), decision):
-            yield build_prediction(scanner, result, difference, stack.get_new_record(result), reset)
+            yield _build_prediction(scanner, result, difference, stack.get_new_record(result), reset)
 
 
 def _decide_all(
@@ -233,3 +258,72 @@ def _decide_all(
             else:
                 decision = ExplainedVerdict(DeployVerdict.UNDETERMINED, stack.error)
             yield result, difference, decision
+
+
+def _build_prediction(
+    scanner: ResourceScanner,
+    result: ResourceScanResult,
+    difference: Difference,
+    new: ResourceState | None,
+    decision: ExplainedVerdict,
+) -> Prediction:
+    """Return the redacted prediction. The new templates' secrets must already be registered.
+
+    Args:
+        scanner: The stack's scanner.
+        result: The resource's scan result.
+        difference: One of its differences.
+        new: The resource's new declaration, if it has one.
+        decision: The verdict and its reason.
+    """
+    redactor = scanner.resolver.redactor
+    path = difference.path
+    value = NO_VALUE
+    if new and path and difference.kind is not Kind.ADDITION:
+        baseline = resolve_baseline(new, scanner.state, scanner.resolver)
+        value = _mask_new_value(result, difference, new, baseline)
+        if baseline.mask is not None:
+            # The new template can show that the live value is a secret.
+            masked = build_finding(replace(difference, printed_path=NO_PATH), baseline, new)
+            if _has_more_masks(masked, result.redact(difference)):
+                difference = replace(difference, hides_values=True, printed_path=masked.path)
+
+    finding = result.redact(difference)
+    finding = replace(finding, path=redactor.redact_path(finding.path))
+    verdict, reason = decision
+    prediction = Prediction(finding=finding, verdict=verdict, reason=redactor.redact_text(reason), new=value)
+    if verdict in (DeployVerdict.ADOPTED, DeployVerdict.STAYS):
+        return prediction
+
+    advice, template_value = advise(scanner, result, difference, finding)
+    return replace(prediction, advice=advice, template_value=template_value)
+
+
+def _mask_new_value(
+    result: ResourceScanResult, difference: Difference, new: ResourceState, baseline: ResolvedBaseline
+) -> Redacted:
+    path = difference.path
+    value = get_element(new.resource_type, new.properties, path)
+    if value is ABSENT:
+        return NO_VALUE
+    masked = mask_value(path, value, replace(baseline, mask=None), new)
+    if difference.hides_values or _replaces_secret(result, new, path, value):
+        return MASKED_VALUE
+    if not has_pairs(get_property(new.resource_type, path[:-1])):
+        return masked
+    unwrapped: Redacted = unwrap_pair(masked)
+    return unwrapped
+
+
+def _replaces_secret(result: ResourceScanResult, new: ResourceState, path: Path, value: Any) -> bool:
+    """Return whether the new template has plaintext where the deployed one has a secret."""
+    baseline = result.resolved_baseline
+    if baseline is None or any("{{resolve:" in text for text in iter_strings(value)):
+        return False
+    with_deployed_mask = mask_value(path, value, baseline, result.record)
+    without_deployed_mask = mask_value(path, value, replace(baseline, mask=None), new)
+    return with_deployed_mask != without_deployed_mask
+
+
+def _has_more_masks(finding: Finding, other: Finding) -> bool:
+    return str(finding.live).count(MASK) > str(other.live).count(MASK)

@@ -11,28 +11,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import logging
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.model import Outcome, ResourceState, StackState
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.resources.skipped import is_skipped
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
-from driftwarden.scan.outcomes import is_unsettled, iter_unread, log_outcomes
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import read_other_sources, register_unneeded_secrets
 from driftwarden.scan.resource.unsettled import exclude_unsettled
 from driftwarden.scan.scanner_factory import create_scanners
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
+from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects, has_uncertain_values
 from driftwarden.secrets import LiveResolver, Redactor
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
@@ -43,6 +44,8 @@ PreviewCallback: TypeAlias = Callable[[StackReport], None]
 
 The report can contain a secret that only a later stack identifies. Show it only with `format_preview`.
 """
+
+log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -247,7 +250,7 @@ def _build_reports(
         for scanner, results in zip(scanners, found, strict=True)
     ]
     for stack in stacks:
-        log_outcomes(stack.report.ref.name, stack.results)
+        _log_outcomes(stack.report.ref.name, stack.results)
     return stacks
 
 
@@ -297,7 +300,7 @@ def _evaluate_stack(
         # A failed cdkd update may have changed these properties, so list them as not compared.
         included = [exclude_unsettled(result, strict=settings.strict) for result in found]
     results = tuple(map(evaluator.evaluate, included))
-    unread = [evaluator.evaluate(r) for r in iter_unread(state) if only.includes(r.record.logical_id)]
+    unread = [evaluator.evaluate(r) for r in _iter_unread(state) if only.includes(r.record.logical_id)]
     ordered = sorted((*results, *unread), key=lambda result: result.record.logical_id)
 
     warnings = list(state.warnings)
@@ -311,7 +314,38 @@ def _evaluate_stack(
         resources=tuple(redactor.redact_resource(result.resource) for result in ordered),
         policy=settings.policy,
         origin=state.origin,
-        is_unsettled=is_unsettled(state, found, strict=settings.strict),
+        is_unsettled=_is_unsettled(state, found, strict=settings.strict),
         warnings=tuple(map(redactor.redact_text, warnings)),
     )
     return StackScanDetails(scanner=scanner, settings=settings, results=results, report=report)
+
+
+def _iter_unread(state: StackState) -> Iterable[ResourceScanResult]:
+    """Yield the results that need no read: invalid state entries and skipped types."""
+    for row in state.unreadable:
+        record = ResourceState(
+            logical_id=row.logical_id, resource_type=row.resource_type, physical_id="", properties={}
+        )
+        yield build_uncompared_result(record, row.cause, row.reason)
+    for record in state.records.values():
+        if is_skipped(record.resource_type):
+            yield build_uncompared_result(record, Outcome.SKIPPED)
+
+
+def _is_unsettled(state: StackState, results: Sequence[ResourceScanResult], *, strict: bool) -> bool:
+    """Return whether a stack is empty or not fully deployed, so that a clean scan proves nothing."""
+    if operation := state.failed_operation:
+        return bool(operation.unrecorded) or any(map(has_uncertain_values, results))
+    # `cdkd drift` exits 0 for a state without resources.
+    is_empty = strict and not state.records and not state.unreadable
+    return is_empty or not state.is_stable
+
+
+def _log_outcomes(stack_name: str, results: Sequence[ResourceScanResult]) -> None:
+    """Log one debug line for each resource."""
+    for result in results:
+        record = result.record
+        outcome: str = result.resource.outcome
+        if result.differences:
+            outcome = f"{len(result.differences)} differences"
+        log.debug("%s/%s (%s): %s", stack_name, record.logical_id, record.resource_type, outcome)

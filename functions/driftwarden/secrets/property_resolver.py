@@ -5,39 +5,37 @@ display, and the path gets a mask. A value that cannot be resolved becomes UNKNO
 
 A *token* is one `{{resolve:...}}` in a text. A *substitution* is a `${name}` variable in a document.
 `UNKNOWN_PREFIX` marks a template expression that could not be evaluated.
+
+The path of an unresolved value is a gap. It is fixable if its cause is `REFUSED`, as when the scanner may not
+read a secret.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from driftwarden.compare.coverage import is_editable
 from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.core.findings import Gap
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,
+    NotComparedCause,
     Path,
     ResourceState,
     SecretText,
+    UnknownValue,
 )
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
-from driftwarden.secrets.aliases import (
-    casefold_path,
-    get_aliases,
-    get_property_context,
-    to_schema_path,
-)
+from driftwarden.secrets.aliases import casefold_path, get_aliases, get_property_context, to_schema_path
 from driftwarden.secrets.embedded import parse_json_document
 from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
-from driftwarden.secrets.mask import (
-    FULL_MASK,
-    SecretMask,
-    build_list_mask,
-)
+from driftwarden.secrets.mask import FULL_MASK, SecretMask, build_list_mask
 from driftwarden.secrets.references import MASK, REFERENCE_PATTERN
 from driftwarden.secrets.substitutions import SubstitutedProperties
-from driftwarden.secrets.unresolved_values import UnresolvedValues
 
 
 @dataclass(frozen=True, slots=True)
@@ -230,3 +228,48 @@ def _iter_no_echo_paths(record: ResourceState) -> Iterator[Path]:
         yield path
         for alias in get_aliases(record.resource_type, str(path[0])):
             yield (alias, *path[1:])
+
+
+class UnresolvedValues:
+    """The values of one resource that could not be resolved.
+
+    Attributes:
+        problems: Why values could not be resolved, in order and without duplicates.
+        gaps: The values that cannot be compared, by path.
+        unavailable: For each gap that a user can fix, whether all of its references are denied or deleted.
+    """
+
+    def __init__(self, resource_type: str) -> None:
+        self._type = resource_type
+        self.problems: dict[UnresolvedReference, None] = {}
+        self.gaps: dict[Path, Gap] = {}
+        self.unavailable: dict[Path, bool] = {}
+
+    def add_unknown_values(self, values: Iterable[UnknownValue]) -> None:
+        """Record the template's unknown values."""
+        for value in values:
+            reason = f"{format_path(value.path)}: {value.reason}"
+            self.add(UnresolvedReference(cause=value.cause, reason=reason), value.path)
+
+    def add(self, problem: UnresolvedReference, path: Path) -> None:
+        """Record why a path cannot be compared, unless nobody can edit its value.
+
+        A path keeps its first reason, but one that the user can fix replaces it.
+        """
+        if not is_editable(self._type, path):
+            return
+        self.problems[problem] = None
+        fixable = problem.cause is NotComparedCause.REFUSED
+        if fixable or path not in self.gaps:
+            reason = problem.reason.removeprefix(f"{format_path(path)}: ")
+            self.gaps[path] = Gap(path=path, reason=reason, fixable=fixable)
+        if fixable:
+            self.unavailable[path] = problem.is_unavailable and self.unavailable.get(path, True)
+
+    def add_missing_substitution(self, path: Path) -> None:
+        """Record that a document uses a `${name}` variable whose value is not in the state."""
+        reason = (
+            f"{path[0]} needs a substitution that is missing or masked in the state, so the "
+            "document is only partly compared"
+        )
+        self.add(UnresolvedReference(cause=NotComparedCause.UNRESOLVED_TOKEN, reason=reason), path)

@@ -2,6 +2,8 @@
 
 A stack's file is `PREFIX/NAME/REGION/state.json`. Early versions of cdkd wrote "legacy" state, whose key has
 no region.
+
+A nested stack inherits the cross-region references of its ancestors.
 """
 
 from __future__ import annotations
@@ -11,17 +13,13 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any
+from dataclasses import replace
+from typing import Any, TypeAlias
 
 import orjson
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import (
-    StateConflict,
-    StateError,
-    StateNotFound,
-    StateUnreadable,
-)
+from driftwarden.core.errors import StateConflict, StateError, StateNotFound, StateUnreadable
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
 from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState
 from driftwarden.core.stack_query import is_pattern
@@ -30,9 +28,15 @@ from driftwarden.state.bucket import FetchedObject, StateBucket, find_bucket
 from driftwarden.state.control import ControlStore
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
 from driftwarden.state.lock import StackLock
-from driftwarden.state.nested_stacks import add_ancestor_regions
 from driftwarden.state.ownership.lookup import OwnershipLookup, OwnershipOptions
-from driftwarden.state.schema import check_version_writable, decode_document, get_legacy_region, read_document
+from driftwarden.state.schema import (
+    UNKNOWN_REGION,
+    StackBody,
+    check_version_writable,
+    decode_document,
+    get_legacy_region,
+    read_document,
+)
 from driftwarden.state.secret_guard import find_secret_leaks
 from driftwarden.state.selection import select_stacks
 from driftwarden.state.source import DocumentEdit, StackSource
@@ -41,6 +45,9 @@ log = logging.getLogger(__name__)
 
 _MAX_LISTED_BYTES = 8 * 2**20
 """A listing reads this much of a legacy state file. A larger one is listed without a region."""
+
+_StateFetcher: TypeAlias = Callable[[StackRef], Mapping[str, Any]]
+"""Returns a stack's decoded state document, or raises StateError."""
 
 
 class StateStore(StackSource):
@@ -138,7 +145,7 @@ class StateStore(StackSource):
         """
         stored, document = self._fetch(ref)
         state = self._complete_state(read_document(document, ref, stored.origin))
-        return add_ancestor_regions(state, self.load_document)
+        return _add_ancestor_regions(state, self.load_document)
 
     def check_nested(self, ref: StackRef, _record: ResourceState, /) -> None:
         self._fetch(ref)
@@ -284,3 +291,41 @@ class StateStore(StackSource):
             "Check the name, the region, the bucket and the prefix. If the state was deleted by mistake, "
             "restore its previous S3 version."
         )
+
+
+def _add_ancestor_regions(state: StackState, fetch: _StateFetcher) -> StackState:
+    """Return `state` with its ancestors' regions added to `foreign_regions`.
+
+    A parent passes values down as parameters, so a nested stack may contain values from any region that an
+    ancestor is in or reads from. An unreadable ancestor adds UNKNOWN_REGION; a deleted one adds only a
+    warning.
+    """
+    regions = set(state.foreign_regions)
+    warnings: list[str] = []
+    seen = {state.ref}
+    ref = state.parent
+    # The parent's name is file content and is not echoed.
+    child = f"stack {format_stack_name(state.ref)}"
+    while ref is not None and ref not in seen:
+        seen.add(ref)
+        subject = f"The record of {child} names a parent stack (parentStack, parentRegion)"
+        try:
+            body = StackBody.model_validate(fetch(ref))
+        except StateNotFound:
+            warnings.append(f"{subject} that has no state, so its cross-region references are unknown.")
+            break
+        except StateError as error:
+            regions.add(UNKNOWN_REGION)
+            warnings.append(
+                f"{subject} whose state could not be read ({type(error).__name__}), so secret references "
+                "without a region are refused. Scan the parent stack to see why."
+            )
+            break
+        regions |= {ref.region, *body.get_source_regions()}
+        ref = body.get_parent(ref.region)
+        child = f"an ancestor of {format_stack_name(state.ref)}"
+    return replace(
+        state,
+        foreign_regions=frozenset(regions - {state.ref.region}),
+        warnings=(*state.warnings, *warnings),
+    )

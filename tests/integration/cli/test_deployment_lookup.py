@@ -14,7 +14,7 @@ from botocore.exceptions import ClientError, ConnectTimeoutError
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DeploymentNotFound, DeploymentUnavailable
 from driftwarden.fleet.deployment import find_deployment
-from driftwarden.fleet.region_cache import CACHE_ENV_VAR
+from driftwarden.fleet.region_search import CACHE_ENV_VAR
 from tests.support.cli.deployment_lookup import OUTPUTS, Requests, deny
 from tests.support.cloudformation.account import CUSTOM, REGION, Account
 from tests.support.cloudformation.fake import FakeCloudFormation

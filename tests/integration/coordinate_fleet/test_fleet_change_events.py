@@ -29,7 +29,7 @@ CLOCK_USERS = (
     *SCANNER_CLOCK_USERS,
     "coordinate_fleet.alerts",
     "coordinate_fleet.discover",
-    "coordinate_fleet.missed_scans",
+    "coordinate_fleet.summary",
     "coordinate_fleet.schedule",
     "coordinate_fleet.summary",
     "driftwarden.fleet.marks",

@@ -16,7 +16,7 @@ import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, StackNotWatched, UsageError
-from record_decision.inputs import CancellationInput, DecisionInput
+from record_decision.handler import CancellationInput, DecisionInput
 from runtime.environment import ScannerEnvironment
 from runtime.gate_events import FindingsRequest, RevertRequest, parse_input
 from runtime.scan_event import ScanEvent, parse_event

@@ -14,7 +14,7 @@ from driftwarden.gate.client import PlanRecord
 from driftwarden.gate.documents import PlanDocument, RunOutcome
 from driftwarden.gate.messages import review
 from driftwarden.gate.record_text import render_plan_record
-from driftwarden.remediation.apply import sending
+from driftwarden.remediation.apply import writer
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.state.keys import StateKeys
 from tests.support.gate.harness import GateHarness, get_id
@@ -58,7 +58,7 @@ def test_successful_revert_is_not_announced_with_the_severity_of_another_finding
 
 def test_retry_command_names_the_deployment(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("DEPLOYMENT", "Staging")
-    monkeypatch.setattr(sending, "apply_update", Mock(side_effect=UpdateFailed("refused")))
+    monkeypatch.setattr(writer, "apply_update", Mock(side_effect=UpdateFailed("refused")))
     _, outcome = run_revert(gate, findings=[get_id("Orders")])
     assert outcome["again"]["command"].endswith("--reason retry --deployment Staging")
 
@@ -67,7 +67,7 @@ def test_subject_of_a_failed_revert_counts_the_findings_that_the_body_lists(
     gate: GateHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     add_public_policy(gate)
-    monkeypatch.setattr(sending, "apply_update", Mock(side_effect=UpdateFailed("refused")))
+    monkeypatch.setattr(writer, "apply_update", Mock(side_effect=UpdateFailed("refused")))
     subject, outcome = run_revert(gate, findings=[get_id("Orders")])
     assert (subject.endswith(", 2 still drifted"), len(outcome["stillDrifted"])) == (True, 2)
 
@@ -85,7 +85,7 @@ def test_outcome_names_side_effects(gate: GateHarness, monkeypatch: pytest.Monke
             QueueUrl=gate.queues["Orders"], Attributes={"DelaySeconds": "9"}
         )
 
-    monkeypatch.setattr(sending, "apply_update", write_with_side_effect)
+    monkeypatch.setattr(writer, "apply_update", write_with_side_effect)
     monkeypatch.setattr(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
     )
@@ -140,7 +140,7 @@ def test_plan_record_gives_the_reason_for_a_partial_revert(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
     )
     if is_write_wrong:
-        monkeypatch.setattr(sending, "apply_update", lambda _: gate.drift("Orders", seconds=7))
+        monkeypatch.setattr(writer, "apply_update", lambda _: gate.drift("Orders", seconds=7))
     gate.drift("Orders")
     plan = gate.approved()
     gate.execute(plan)

@@ -24,7 +24,7 @@ def earlier_plan(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> dict[str
     """A request that waits under the name that 0.6.0 gave it."""
     gate.drift("Orders")
     with monkeypatch.context() as patch:
-        patch.setattr("plan_revert.runs.build_run_name", lambda _, plan_id, number: f"{plan_id}-{number}")
+        patch.setattr("plan_revert.handler.build_run_name", lambda _, plan_id, number: f"{plan_id}-{number}")
         return open_request(gate)
 
 
@@ -74,7 +74,7 @@ def test_run_that_is_named_after_another_stack_is_refused(
     gate: GateHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     gate.drift("Orders")
-    monkeypatch.setattr("plan_revert.runs.build_run_name", lambda _, plan_id, __: f"Dev-{plan_id[:32]}-1")
+    monkeypatch.setattr("plan_revert.handler.build_run_name", lambda _, plan_id, __: f"Dev-{plan_id[:32]}-1")
     with pytest.raises(UnverifiedInvocationError, match="its plan requires Shop-"):
         open_request(gate)
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.apply import confirmation, sending
+from driftwarden.remediation.apply import revert, writer
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.follow_ups import FollowUp
 from tests.support.cloudformation.fake import FakeCloudFormation
@@ -28,7 +28,7 @@ def scan(request: pytest.FixtureRequest, gate: GateHarness, monkeypatch: pytest.
         gate.harness.s3.create_bucket(Bucket="control")
         queue = ("AWS::SQS::Queue", gate.queues["Orders"], {"VisibilityTimeout": 30})
         FakeCloudFormation(monkeypatch).deploy("Shop", {"Orders": queue})
-    monkeypatch.setattr(sending, "apply_update", lambda update: update.requests.append(None))
+    monkeypatch.setattr(writer, "apply_update", lambda update: update.requests.append(None))
     monkeypatch.setattr(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
     )
@@ -57,7 +57,7 @@ def test_later_scan_confirms_the_revert(gate: GateHarness, scan: Any) -> None:
 def test_overdue_revert_is_alerted_once(
     gate: GateHarness, scan: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(confirmation, "_PROPAGATION_TIME", timedelta())
+    monkeypatch.setattr(revert, "_PROPAGATION_TIME", timedelta())
     assert approve_and_execute(gate) == UNCONFIRMED
     (alert,) = scan()
     (notice,) = alert["notices"]
@@ -69,7 +69,7 @@ def test_overdue_revert_is_alerted_once(
 def test_new_edit_is_not_blamed_on_a_confirmed_revert(
     gate: GateHarness, scan: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(confirmation, "_PROPAGATION_TIME", timedelta())
+    monkeypatch.setattr(revert, "_PROPAGATION_TIME", timedelta())
     approve_and_execute(gate)
     gate.drift("Orders", seconds=30)
     scan()
@@ -119,7 +119,7 @@ def test_request_and_outcome_give_the_follow_up_once(
     follow_up = FollowUp("restart the consumers", lambda *_: [("restart",)])
     queue: Any = get_declaration("AWS::SQS::Queue")
     monkeypatch.setattr(
-        "driftwarden.remediation.plan.follow_ups.get_declaration",
+        "driftwarden.remediation.plan.items.get_declaration",
         lambda _: replace(queue, follow_up=follow_up),
     )
     gate.drift()

@@ -126,7 +126,7 @@ class TestGrouping:
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         looked_up = list[str]()
-        monkeypatch.setattr("coordinate_fleet.stack_updates._OWNERS_PER_ACCOUNT", 2)
+        monkeypatch.setattr("coordinate_fleet.sender._OWNERS_PER_ACCOUNT", 2)
         monkeypatch.setattr(
             "coordinate_fleet.sender.has_owner_topic", lambda *args: looked_up.append(args[-1])
         )

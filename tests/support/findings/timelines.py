@@ -18,9 +18,9 @@ from driftwarden.notifications.alert.model import AlertFinding, AlertNotice
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.message_limits import record_messages
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
+from driftwarden.notifications.saving import record_messages
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport

@@ -442,12 +442,12 @@ def test_slow_revert_exits_zero_and_a_later_scan_reports_on_it(
 ) -> None:
     create_drifted_stack()
     monkeypatch.setattr(
-        "driftwarden.remediation.apply.sending.apply_update", lambda update: update.requests.append(None)
+        "driftwarden.remediation.apply.writer.apply_update", lambda update: update.requests.append(None)
     )
     monkeypatch.setattr(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
     )
-    monkeypatch.setattr("driftwarden.remediation.apply.confirmation._PROPAGATION_TIME", timedelta())
+    monkeypatch.setattr("driftwarden.remediation.apply.revert._PROPAGATION_TIME", timedelta())
     result = run("drift", "Shop", "--revert", "--only", "Queue:VisibilityTimeout", "--yes")
     assert (result.status, "Still drifted" in result.out) == (0, False)
     assert "applied, not yet confirmed" in result.out

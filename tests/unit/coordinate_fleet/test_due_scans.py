@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from coordinate_fleet import missed_scans, schedule
+from coordinate_fleet import schedule, summary
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind
 from driftwarden.findings.rules import RuleRecord
@@ -99,7 +99,7 @@ def test_due_scan(monkeypatch: pytest.MonkeyPatch, history: Any, case: Any, scan
 def test_missed_scan(
     monkeypatch: pytest.MonkeyPatch, hours: int, member: Any, deadline: int | None, outcome: str
 ) -> None:
-    monkeypatch.setattr(missed_scans, "mark_not_scanned", lambda _, problem: problem)
+    monkeypatch.setattr(summary, "mark_not_scanned", lambda _, problem: problem)
     stored = None
     if deadline is not None:
         stored = json.dumps({"deadline": ago(deadline), "stacks": [build_stack_path(A)]}), "etag"
@@ -109,7 +109,7 @@ def test_missed_scan(
     event.name = "all"
     row = Mock(stack_id=A, updated_at=ago(hours))
 
-    (checked,), waiting = missed_scans.flag_missed_scans(
+    (checked,), waiting = summary.flag_missed_scans(
         event, Mock(get=lambda _: stored), [row], {A: MEMBER.model_copy(update=member)}
     )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime
 
 from driftwarden.core.model import NotComparedCause, Outcome
-from driftwarden.findings.last_scan import summarize_scan
+from driftwarden.findings.scan_times import summarize_scan
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.secrets import Redactor

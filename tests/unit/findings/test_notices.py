@@ -13,9 +13,8 @@ from driftwarden.findings.failed_stacks import track_failure
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lost_watch import track_lost_watch
 from driftwarden.findings.model import COVERAGE_GAP_ID, FindingState, TrackedFinding
-from driftwarden.findings.notices import track_notices
+from driftwarden.findings.notices import iter_suppression_notices, track_notices
 from driftwarden.findings.reverts import check_reverts
-from driftwarden.findings.suppression_notices import iter_suppression_notices
 from driftwarden.findings.value_hashes import identify_value
 from driftwarden.findings.withheld import track_withheld_reads
 from driftwarden.reports.document import Notice, ScanReport

@@ -22,9 +22,9 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.notifications.causes import Hold, Route, Update
-from driftwarden.notifications.message_limits import record_messages
 from driftwarden.notifications.policy import DeliveryPlan, decide
 from driftwarden.notifications.recording import record_updates
+from driftwarden.notifications.saving import record_messages
 from driftwarden.notifications.situation import DAY, WEEK, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.builder import build_failure_report, build_scan_report

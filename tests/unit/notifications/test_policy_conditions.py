@@ -14,9 +14,9 @@ from driftwarden.notifications import reminders
 from driftwarden.notifications.causes import DAILY, WEEKLY, Hold, Route, Update, compute_id
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.message_limits import record_messages
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.reminders import find_due_reminders
+from driftwarden.notifications.saving import record_messages
 from driftwarden.notifications.situation import DAY, WEEK, Situation
 from tests.support.notifications.builders import (
     DESTROYED,

@@ -12,8 +12,8 @@ from driftwarden.findings.facts import AccountRecord, FactRecord
 from driftwarden.findings.sent import SentRecord
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.message_limits import record_messages
 from driftwarden.notifications.recording import record_updates
+from driftwarden.notifications.saving import record_messages
 from driftwarden.notifications.situation import DAY
 from driftwarden.notifications.update_builder import get_notice_id
 from tests.support.notifications.builders import (

@@ -18,9 +18,9 @@ from driftwarden.findings.model import FindingState
 from driftwarden.findings.revisions import add_end, add_value
 from driftwarden.findings.sent import SentRecord
 from driftwarden.notifications.causes import Route
-from driftwarden.notifications.message_limits import record_messages
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
+from driftwarden.notifications.saving import record_messages
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import Notice

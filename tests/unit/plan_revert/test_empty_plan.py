@@ -6,7 +6,7 @@ from typing import Any
 from unittest.mock import Mock
 
 from driftwarden.remediation.model.plan import RefusalKind
-from plan_revert.empty_plan import explain_empty_plan
+from plan_revert.handler import explain_empty_plan
 from tests.support.notifications.builders import A
 from tests.support.tables import table
 

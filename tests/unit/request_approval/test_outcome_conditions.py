@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.gate.documents import RunStatus
 from driftwarden.remediation.model.status import RevertStatus
-from request_approval import events, finding_history, outcomes
+from request_approval import events, outcomes
 from request_approval.events import EXECUTED, PartialRunInput, build_outcome, format_execution_error
 from tests.support.tables import table
 
@@ -35,7 +35,7 @@ def test_run_expires_with_its_findings(fields: Any, have_ended: bool, is_expired
     outcome = Mock(**{"results": [], "error": None, "ending": RunStatus.FAILED, **fields})
     environment = Mock()
     environment.audit_store.get_ended_findings.return_value.is_expired = have_ended
-    assert (finding_history.apply_expiry(outcome, environment) is not outcome) is is_expired
+    assert (outcomes.apply_expiry(outcome, environment) is not outcome) is is_expired
 
 
 @table(
@@ -53,14 +53,14 @@ def test_only_verified_reverts_close_findings(
 ) -> None:
     marked: list[Any] = []
     stored = Mock(record=Mock(open_findings=open_findings), update=lambda change: change(None))
-    monkeypatch.setattr(finding_history, "list_in_sync", lambda _: in_sync)
-    monkeypatch.setattr(finding_history, "load_history", lambda *_: stored)
-    monkeypatch.setattr(finding_history, "mark_reverted", lambda _, paths, __: marked.append(paths))
+    monkeypatch.setattr(outcomes, "list_in_sync", lambda _: in_sync)
+    monkeypatch.setattr(outcomes, "load_history", lambda *_: stored)
+    monkeypatch.setattr(outcomes, "mark_reverted", lambda _, paths, __: marked.append(paths))
     environment = Mock()
     items = [(name, Mock(path="Policy")) for name in ("Queue", "Other")]
     environment.audit_store.get_plan.return_value.plan.list_items.return_value = items
 
-    finding_history.record_reverted_findings(Mock(**{"results": [REVERTED], **fields}), environment)
+    outcomes.record_reverted_findings(Mock(**{"results": [REVERTED], **fields}), environment)
 
     assert marked == [{("Queue", "Policy")}] * is_marked
 

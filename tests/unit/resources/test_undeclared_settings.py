@@ -12,9 +12,9 @@ import pytest
 
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.model import ResourceState
-from driftwarden.findings.compared_paths import encode_coverage, find_uncompared_paths, is_no_longer_compared
+from driftwarden.findings.coverage import encode_coverage, find_uncompared_paths, is_no_longer_compared
 from driftwarden.resources.registry import find_parent_type, list_types
-from driftwarden.resources.services.lambda_ import versions
+from driftwarden.resources.services.lambda_ import function
 from driftwarden.scan.resource.costly_reads import describe_omitted_reads
 from tests.support.resources.responses import REGION, StubResponses, make_record
 from tests.support.scan.captures import SOURCES
@@ -677,7 +677,7 @@ def test_omitted_reads_are_named() -> None:
 def test_oldest_versions_are_a_gap_unless_one_has_a_finding(
     responses: StubResponses, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(versions, "_VERSIONS_PER_STACK", 3)
+    monkeypatch.setattr(function, "_VERSIONS_PER_STACK", 3)
     watched = watch(responses, "Lambda::Function")
     responses["lambda:ListVersionsByFunction"] = list_versions(11)
     responses.calls.clear()

@@ -1,7 +1,10 @@
 """Checks for malformed responses. Each returns a description of the defect, or "" if there is none.
 
 A complete, well-formed response with an AWS request id is valid, whatever its fields or root element (see
-`REQUIRED_FIELDS` for the exceptions). Without a request id, it must match the operation's output.
+`_REQUIRED_FIELDS` for the exceptions). Without a request id, it must match the operation's output.
+
+AWS omits fields freely, including some that its service models mark as required. Add a required field only if
+its absence would be read as "deleted", and a recorded response or the API reference shows that it is sent.
 """
 
 from __future__ import annotations
@@ -14,8 +17,6 @@ from typing import Any, Final
 
 from botocore.model import OperationModel
 from botocore.response import StreamingBody
-
-from driftwarden.aws.validation.required_fields import REQUIRED_FIELDS
 
 MIN_ERROR_STATUS: Final = 300
 EMPTY_BODY: Final = "an empty body"
@@ -30,6 +31,27 @@ _XML_ROOT: Final = re.compile(
 )
 _ERROR_ROOTS: Final = ("Error", "ErrorResponse", "Response")
 _ERROR_HEADER: Final = "x-amzn-errortype"
+
+_REQUIRED_FIELDS: Final[Mapping[str, str]] = {
+    # In every response recorded by Cloud Custodian and LocalStack.
+    "cloudwatch.DescribeAlarms": "MetricAlarms",
+    "codebuild.BatchGetProjects": "projects",
+    "ecs.DescribeClusters": "clusters",
+    "ecs.DescribeServices": "services",
+    "kms.ListAliases": "Aliases",
+    "lambda.GetPolicy": "Policy",
+    "logs.DescribeLogGroups": "logGroups",
+    # Required by the IAM API reference.
+    "iam.ListAccessKeys": "AccessKeyMetadata",
+    # S3 and STS API references. State cannot be located, listed or locked without these.
+    "s3.GetObject": "ETag",
+    "s3.HeadObject": "ETag",
+    "s3.ListObjectsV2": "IsTruncated",
+    "s3.PutObject": "ETag",
+    "sts.AssumeRole": "Credentials",
+    "sts.GetCallerIdentity": "Account",
+}
+"""Top-level field of the parsed response, by `service.Operation`."""
 
 
 def check_http_response(model: OperationModel, response: dict[str, Any]) -> str:
@@ -61,7 +83,7 @@ def check_parsed_response(
     model: OperationModel, response: Mapping[str, Any], parsed: Mapping[str, Any]
 ) -> str:
     """Check a successful response after botocore has parsed it."""
-    required = REQUIRED_FIELDS.get(f"{model.service_model.service_name}.{model.name}")
+    required = _REQUIRED_FIELDS.get(f"{model.service_model.service_name}.{model.name}")
     if required and required not in parsed:
         return f"no {required} field"
     if _has_request_id(response) or _is_operation_output(model, response, parsed):

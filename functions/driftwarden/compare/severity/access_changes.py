@@ -1,4 +1,7 @@
-"""Choose the classifier for a change to traffic rules, CloudTrail event selectors or policies."""
+"""Choose the classifier for a change to traffic rules, CloudTrail event selectors or policies.
+
+The attachment of an organization's policy to further accounts or units is also rated here.
+"""
 
 from __future__ import annotations
 
@@ -7,12 +10,14 @@ from typing import Final
 from driftwarden.compare.elements import to_plain_text
 from driftwarden.compare.severity.grants import classify_first_policy, classify_policies
 from driftwarden.compare.severity.managed_policies import classify_managed_policies
-from driftwarden.compare.severity.organizations import classify_targets
+from driftwarden.compare.severity.policies import Statement, extract_statements, is_allow
+from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.security_groups import classify_acl_entry, classify_egress, classify_ingress
 from driftwarden.compare.severity.trails import classify_selectors
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Properties, Severity
+from driftwarden.core.model import Properties, Severity, SeverityLevel
 from driftwarden.core.property_paths import replace_value
+from driftwarden.resources.spec.siblings import list_or_empty
 
 _TRAFFIC_CLASSIFIERS: Final = {
     "AWS::EC2::SecurityGroupIngress": classify_ingress,
@@ -20,6 +25,10 @@ _TRAFFIC_CLASSIFIERS: Final = {
     "AWS::EC2::NetworkAclEntry": classify_acl_entry,
 }
 _INLINE_RULE_PATHS: Final = (("SecurityGroupIngress",), ("SecurityGroupEgress",))
+
+_MORE_TARGETS: Final = build_severity(
+    "A-ATTACH", SeverityLevel.MEDIUM, "stricter than the template: the policy restricts more accounts"
+)
 
 
 def classify_access_change(
@@ -42,7 +51,7 @@ def classify_access_change(
 
     type_specific = None
     if (resource_type, name) == ("AWS::Organizations::Policy", "TargetIds"):
-        type_specific = classify_targets(change, declared)
+        type_specific = _classify_targets(change, declared)
     elif name:
         type_specific = classify_first_policy(resource_type, change, declared)
     if type_specific:
@@ -51,3 +60,25 @@ def classify_access_change(
     if name in ("ManagedPolicies", "ManagedPolicyArns"):
         return classify_managed_policies(resource_type, change)
     return classify_policies(resource_type, change.path, change.expected, change.live)
+
+
+def _classify_targets(change: Difference, declared: Properties) -> list[Severity] | None:
+    """Return medium if a policy that only restricts gains targets, or None for other changes.
+
+    A Deny of all actions without a condition is not one of them, because it stops the accounts' workloads.
+    """
+    content = declared.get("Content")
+    statements = extract_statements(content)
+    only_denies = bool(statements) and all(map(_is_limited_deny, statements))
+    only_opts_out = declared.get("Type") == "AISERVICES_OPT_OUT_POLICY" and "optIn" not in str(content)
+    keeps_targets = all(target in list_or_empty(change.live) for target in list_or_empty(change.expected))
+    if (only_denies or only_opts_out) and keeps_targets:
+        return [_MORE_TARGETS]
+    return None
+
+
+def _is_limited_deny(statement: Statement) -> bool:
+    if is_allow(statement):
+        return False
+    has_all_actions = statement.get("Action") in ("*", ["*"])
+    return not has_all_actions or bool(statement.get("Condition"))

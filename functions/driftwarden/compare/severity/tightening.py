@@ -1,10 +1,15 @@
 """Recognize a change that only makes a setting stricter, such as turning on a log or encryption.
 
 Such a change is still drift, but is at most medium. If the direction is uncertain, it is not stricter.
+
+An edit that makes a text safer also counts, such as removing a password from a script or a URL.
 """
 
 from __future__ import annotations
 
+import re
+from base64 import b64decode
+from contextlib import suppress
 from typing import Final
 
 from driftwarden.compare.rules import get_root_context
@@ -14,10 +19,9 @@ from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.retention import shortens_retention
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.rules import get_rules_for_path
-from driftwarden.compare.severity.safer_text import is_safer_text, only_removes_credentials, refers_to_secret
 from driftwarden.compare.severity.stricter_names import is_stricter_by_name
-from driftwarden.compare.severity.values import is_masked
-from driftwarden.compare.severity.words import is_name
+from driftwarden.compare.severity.values import is_masked, to_text
+from driftwarden.compare.severity.words import compile_words, is_name, to_snake_case
 from driftwarden.core.model import Path, Severity, SeverityLevel
 
 _GENERAL_RULE: Final = "G5"
@@ -32,6 +36,16 @@ _VERBS: Final = (
     (triggers.turns_on, "turned on"),
     (triggers.turns_off, "turned off"),
 )
+
+_SCRIPT: Final = compile_words("(?:user_data|zip_file|code|content|commands?|build_spec|script)$")
+_CREDENTIAL_LINE: Final = re.compile(
+    r"""(?im)^ *(?:export )?\w*(?:password|secret|token|(?:api|access)_?key) *[=:] *["']?[^\s$`;(]{8,}$\n?"""
+)
+"""A line that only assigns a literal to a credential's variable: `export DB_PASSWORD=abcd1234`."""
+_SECRET_ARN: Final = re.compile(r"arn:[\w-]+:(?:secretsmanager:|ssm:[^/]+:parameter/)")
+"""The start of the ARN of a secret or a parameter: `arn:aws:secretsmanager:`."""
+_URL_CREDENTIALS: Final = re.compile(r"^(\w+://)[^/@]+@")
+"""`https://user:password@`. The group is the scheme."""
 
 
 def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None:
@@ -50,9 +64,9 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
     is_unsafe = shortens_retention(leaf) or any(rule.when.is_one_way(before, after) for rule in rules)
     if is_masked(before) or is_masked(after) or is_unsafe:
         return None
-    if refers_to_secret(leaf):
+    if _refers_to_secret(leaf):
         return build_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, "a variable refers to a secret")
-    if only_removes_credentials(leaf):
+    if _only_removes_credentials(leaf):
         return build_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, "a credential was removed from code")
     path = leaf.addition_path or leaf.path
     schema_prefix = _get_schema_prefix(resource_type, path)
@@ -69,7 +83,7 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
     is_free_text = schema_prefix != path or (is_name(before) and is_name(after))
     is_doubtful = is_free_text and any(rule.when(before, after) for rule in rules)
     is_weaker = is_doubtful or is_weakening(leaf)
-    if is_safer_text(leaf) or (not is_weaker and is_stricter_by_name(leaf, resource_type)):
+    if _is_safer_text(leaf) or (not is_weaker and is_stricter_by_name(leaf, resource_type)):
         return build_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, reason)
     return None
 
@@ -99,3 +113,31 @@ def _get_schema_prefix(resource_type: str, path: Path) -> Path:
         else:
             return path[:index]
     return path
+
+
+def _is_safer_text(leaf: LeafChange) -> bool:
+    """Match a URL that loses its credentials, and a pattern that is anchored."""
+    text = to_text(leaf.before)
+    if leaf.path[-1:] == ("Pattern",) and leaf.after == f"^{text}$":
+        return True
+    without_credentials = _URL_CREDENTIALS.sub(r"\1", text)
+    return text != without_credentials and leaf.after == without_credentials
+
+
+def _only_removes_credentials(leaf: LeafChange) -> bool:
+    """Match a script, plain or in Base64, that differs only by the credentials that it no longer assigns."""
+    before = to_text(leaf.before)
+    after = to_text(leaf.after)
+    with suppress(ValueError):
+        before, after = (b64decode(text, validate=True).decode() for text in (before, after))
+    rest, count = _CREDENTIAL_LINE.subn("", before)
+    if not count or rest.strip() != after.strip():
+        return False
+    name = to_snake_case(map(str, leaf.path))
+    return bool(_SCRIPT.search(name))
+
+
+def _refers_to_secret(leaf: LeafChange) -> bool:
+    """Match a variable that newly names a stored secret. Naming another secret instead can be an attack."""
+    is_variable = any(str(step).endswith(("Variables", "Environment", "Secrets")) for step in leaf.path)
+    return is_variable and bool(_SECRET_ARN.match(to_text(leaf.after))) and "arn:" not in to_text(leaf.before)

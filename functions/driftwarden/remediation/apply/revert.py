@@ -1,4 +1,7 @@
-"""Execute a revert plan under the stack lock."""
+"""Execute a revert plan under the stack lock.
+
+The reverts that could not be confirmed are passed on to later scans.
+"""
 
 from __future__ import annotations
 
@@ -7,16 +10,18 @@ import threading
 from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import StateError, StateUnreadable, UpdateFailed
-from driftwarden.core.model import Properties, ResourceState, StackState
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import Properties, ResourceState, StackRef, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.remediation.apply.child_removal import RemovalClientFactory
-from driftwarden.remediation.apply.confirmation import ConfirmationRecorder
 from driftwarden.remediation.apply.order import (
     add_revert_dependencies,
     find_dependencies,
@@ -36,11 +41,17 @@ from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource
 from driftwarden.secrets import LiveResolver, Redactor
 from driftwarden.state import LockOperation, StackLock
+from driftwarden.state.control import ControlStore
 from driftwarden.state.source import StackSource
 
 DEFAULT_CONCURRENCY: Final = 4
 
 log = logging.getLogger(__name__)
+
+_PROPAGATION_TIME: Final = timedelta(minutes=20)
+"""The longest that the Terraform AWS provider waits for a KMS change to become visible."""
+_UPDATE_TIME: Final = timedelta(hours=2)
+"""For an update that AWS reports as running. That provider waits 80 to 120 minutes for a database."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -108,7 +119,7 @@ class Reverter:
 
             stop = threading.Event()
             worker = self._create_worker(plan, jobs, state, lock, stop, before_write)
-            recorder = ConfirmationRecorder(control, plan.ref)
+            recorder = _ConfirmationRecorder(control, plan.ref)
             updated = [job.logical_id for job in jobs if job.step]
             records = add_revert_dependencies(worker.scanner.context, updated, worker.put_backs.dependencies)
             results = run_in_dependency_order(
@@ -194,3 +205,41 @@ def _make_interruptible_sleep(stop: threading.Event) -> Callable[[float], None]:
             raise UpdateFailed("interrupted before the update could be verified")
 
     return pause
+
+
+class _ConfirmationRecorder:
+    """Records one stack's unconfirmed reverts while its lock is held. Thread-safe."""
+
+    def __init__(self, control: ControlStore, ref: StackRef) -> None:
+        self._control = control
+        self._ref = ref
+        self._lock = threading.Lock()
+
+    def record(self, job: RevertJob, result: RevertResult) -> RevertResult:
+        """Record an unconfirmed result, and add to its reason who will confirm it. Others are unchanged."""
+        if result.status is not RevertStatus.UNCONFIRMED:
+            return result
+        now = datetime.now(UTC)
+        wait = _UPDATE_TIME if result.is_in_progress else _PROPAGATION_TIME
+        due_at = format_timestamp(now + wait)
+        reverts = [
+            UnconfirmedRevert(
+                logical_id=job.logical_id, path=path, applied_at=format_timestamp(now), due_at=due_at
+            )
+            for path in sorted(job.paths, key=str)
+        ]
+        advice = f"a later scan confirms it, or reports that it did not take effect by {due_at}"
+        if problem := self._save(reverts):
+            advice = f"check it with a scan after {due_at}, because it could not be recorded: {problem}"
+        return result.add_note(result.status, advice)
+
+    def _save(self, reverts: list[UnconfirmedRevert]) -> str:
+        """Store the reverts. Return why that failed, or ""."""
+        if not self._control.has_bucket:
+            return "no control bucket was found"
+        try:
+            with self._lock:
+                self._control.add_unconfirmed(self._ref, reverts)
+        except StateError as error:
+            return str(error)
+        return ""

@@ -8,6 +8,8 @@ An update needs three kinds of action:
 
 If the revert role lacks required access, the plan refuses the change. If it lacks possible access, the plan
 only warns.
+
+A handler's actions are inferred from the type's schema.
 """
 
 from __future__ import annotations
@@ -18,7 +20,6 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.remediation.permissions.actions import CLOUD_CONTROL_WRITES
-from driftwarden.remediation.permissions.handler_actions import select_handler_writes, select_service_actions
 from driftwarden.remediation.permissions.write_permissions import (
     PASS_ROLE,
     find_passed_roles,
@@ -28,10 +29,13 @@ from driftwarden.remediation.permissions.write_permissions import (
 )
 from driftwarden.remediation.write.update import UpdateContext, is_unset
 from driftwarden.resources.schema import TypeSchema, get_schema
+from driftwarden.resources.spec.tags import is_tag_property
 
 _CUSTOMER_KEY: Final = re.compile(r":key/|alias/(?!aws/)|^mrk-|^[0-9a-f-]{36}$")
 _RESOURCE_POLICY_SERVICES: Final = ("kinesis:", "kms:")
 """The policy of the stream or key can allow these actions without the role's."""
+
+_GENERIC_WORDS: Final = frozenset({"attribute", "config", "configuration", "for", "from", "to", "with"})
 
 
 class Access(NamedTuple):
@@ -39,6 +43,13 @@ class Access(NamedTuple):
 
     actions: set[str]
     roles: set[str]
+
+
+class _HandlerWrites(NamedTuple):
+    """The actions that may write a property, and whether their requests have all other properties too."""
+
+    actions: set[str]
+    sends_whole_resource: bool
 
 
 def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]], set[str]]) -> Access:
@@ -63,8 +74,8 @@ def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]
             access.roles.update(_find_indirect_roles(update, name) or ())
 
     for name, schema in _iter_cloud_control_properties(update):
-        writes = select_handler_writes(schema, name)
-        access.actions.update(filter(is_read_action, select_service_actions(schema, schema.read_actions)))
+        writes = _select_handler_writes(schema, name)
+        access.actions.update(filter(is_read_action, _select_service_actions(schema, schema.read_actions)))
         if find_missing(writes.actions) == writes.actions:
             access.actions.update(writes.actions)
         if PASS_ROLE in schema.update_actions:
@@ -79,7 +90,7 @@ def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]
 def list_possible_access(update: UpdateContext) -> dict[str, Access]:
     """Return, by property, the access whose need depends on something that a scan does not read."""
     possible = {
-        name: select_handler_writes(schema, name).actions
+        name: _select_handler_writes(schema, name).actions
         for name, schema in _iter_cloud_control_properties(update)
     }
     for name, actions in _iter_dependent_actions(update):
@@ -118,3 +129,50 @@ def _iter_cloud_control_properties(update: UpdateContext) -> Iterator[tuple[str,
         yield from (
             (name, schema) for name in sorted(update.drifted) if uses_cloud_control(update.record, name)
         )
+
+
+def _select_handler_writes(schema: TypeSchema, name: str) -> _HandlerWrites:
+    """Return the actions with which a handler may write a property, and whether they send the whole resource.
+
+    A schema lists the actions for all properties together, so they are matched by name:
+    `PutProvisionedConcurrencyConfig` writes `ProvisionedConcurrencyConfig`, and `UpdateAlias` the rest.
+    """
+    writes = {a for a in _select_service_actions(schema, schema.update_actions) if not is_read_action(a)}
+    tagging = {action for action in writes if re.search("Tag|Untag", action)}
+    if tagging and is_tag_property(name):
+        return _HandlerWrites(tagging, sends_whole_resource=False)
+
+    type_words = _split_words(schema.name.rpartition(":")[2]) | _GENERIC_WORDS
+    property_words = _split_words(name) - type_words
+    specific = set()
+    general = set()
+    for action in writes - tagging:
+        without_verb = re.sub(r".*:[A-Z]+[a-z]*", "", action)
+        action_words = _split_words(without_verb) - type_words
+        if re.search(":(Create|Delete)", action):
+            # `CreateLoadBalancerPolicy` writes `Policies`, but not `AccessLoggingPolicy`.
+            if action_words and action_words == property_words:
+                specific.add(action)
+        elif not action_words:
+            general.add(action)
+        elif action_words <= property_words:
+            specific.add(action)
+
+    if specific:
+        return _HandlerWrites(specific, sends_whole_resource=False)
+    return _HandlerWrites(general or (writes - tagging), sends_whole_resource=True)
+
+
+def _select_service_actions(schema: TypeSchema, actions: tuple[str, ...]) -> list[str]:
+    """Select the actions of the type's own service. Those of others depend on optional features."""
+    services = [action.partition(":")[0] for action in (*schema.read_actions, *schema.update_actions)]
+    named = schema.name.split("::")[1].lower()
+    # Prefer the service in the type's name, and then the one with the most actions.
+    own = max(services, key=lambda name: (name.partition("-")[0] in named, services.count(name)), default="")
+    return [action for action in actions if action.startswith(f"{own}:")]
+
+
+def _split_words(name: str) -> set[str]:
+    """Return the lower-case words of a name, without plural endings."""
+    words = re.findall(r"[A-Z]+(?![a-z])|[A-Z][a-z0-9]+", name)
+    return {re.sub("(ies|y|s)$", "", word.lower()) for word in words}

@@ -1,19 +1,31 @@
 """Turn differences into the redacted, rated items of a plan.
 
 The severity of an item rates the drift. Its risks rate the write that undoes the drift.
+
+An item shows the important parts of a long value. For example, a policy has 30 statements, and one of them
+makes a bucket public. An excerpt of the policy may omit that statement, so the plan item lists it under
+`details`.
+
+An item also lists the steps that someone must take before the reverted value has an effect, such as deploying
+an API.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar
 
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.severity.classify import StackClassifier
+from driftwarden.compare.severity.leaf_changes import split_change
+from driftwarden.compare.severity.policies import extract_statements
+from driftwarden.compare.severity.risks import classify_update
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json
-from driftwarden.core.model import ABSENT, UNKNOWN, SeverityLevel
+from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json, shorten
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
 from driftwarden.core.redacted import NO_VALUE
 from driftwarden.remediation.model.hashes import compute_values_hash
 from driftwarden.remediation.model.items import (
@@ -25,16 +37,37 @@ from driftwarden.remediation.model.items import (
 )
 from driftwarden.remediation.model.plan import PlanRisk, sort_by_severity
 from driftwarden.remediation.plan.checks import ResourceChecks
-from driftwarden.remediation.plan.details import list_details
-from driftwarden.remediation.plan.follow_ups import list_follow_ups
-from driftwarden.remediation.plan.item_risks import Consequence, WriteRisks, assess_write, rate_snapshot_value
-from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
+from driftwarden.remediation.safeguards.masked_values import loses_masked_value
+from driftwarden.remediation.safeguards.model import Safeguard
+from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL, is_from_snapshot
 from driftwarden.remediation.safeguards.target_values import has_replacement
-from driftwarden.remediation.write.dependents import Dependent
+from driftwarden.remediation.write.dependents import Dependent, list_known_changes
+from driftwarden.resources.registry import get_declaration
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.physical_ids import mask_physical_id
 
 _Item = TypeVar("_Item", bound=PlanItem)
+
+_LOST_VALUE: Final = "a masked value is lost, because no copy of it is kept; save it first if it is needed"
+
+_MAX_DETAILS: Final = 20
+_MAX_FIELD_LENGTH: Final = 400
+
+
+class _Consequence(NamedTuple):
+    """What a write may cause, such as a weakened protection."""
+
+    level: SeverityLevel
+    reason: str
+
+
+class _WriteRisks(NamedTuple):
+    """The consequences of a write, and the safeguards that keep it out of a revert of a whole stack."""
+
+    consequences: Sequence[_Consequence]
+    safeguards: Sequence[Safeguard]
 
 
 class ItemBuilder:
@@ -61,7 +94,7 @@ class ItemBuilder:
     ) -> tuple[PlannedChange, list[PlanRisk]]:
         """Build the item for a revert, and its risks. `written` is the new top-level property."""
         finding = self._result.redact(difference)
-        assessment = assess_write(self._checks, difference, written, dependents)
+        assessment = _assess_write(self._checks, difference, written, dependents)
         fields, consequences = self._describe_write(finding, difference, assessment, dependents)
         restores_attachment = not difference.path
         if restores_attachment and not fits_in_excerpt(finding.expected):
@@ -89,7 +122,7 @@ class ItemBuilder:
             removed = replace(difference, expected=ABSENT)
             shown = replace(finding, expected=NO_VALUE)
 
-        assessment = assess_write(self._checks, removed, removed.expected, dependents)
+        assessment = _assess_write(self._checks, removed, removed.expected, dependents)
         fields, consequences = self._describe_write(finding, removed, assessment, dependents)
         shown_as_risks = {safeguard.consequence for safeguard in assessment.safeguards}
         warnings = tuple(text for text in method.warnings if text not in shown_as_risks)
@@ -104,7 +137,7 @@ class ItemBuilder:
         risks = []
         # The quarantine of a leaked key is never removed. Someone may do that by hand, so show the risks.
         if finding.severity.is_leaked_key:
-            assessment = assess_write(self._checks, replace(difference, expected=ABSENT), ABSENT, ())
+            assessment = _assess_write(self._checks, replace(difference, expected=ABSENT), ABSENT, ())
             risks = self._build_risks(difference, assessment.consequences, removal=True)
 
         fields = self._describe_drift(finding) | self._describe_dependents(dependents) | method._asdict()
@@ -115,9 +148,9 @@ class ItemBuilder:
         self,
         finding: Finding,
         difference: Difference,
-        assessment: WriteRisks,
+        assessment: _WriteRisks,
         dependents: Sequence[Dependent],
-    ) -> tuple[dict[str, Any], list[Consequence]]:
+    ) -> tuple[dict[str, Any], list[_Consequence]]:
         """Return the fields of an item that can be applied, and all consequences of applying it."""
         fields = self._describe_drift(finding)
         if assessment.safeguards and not self._checks.only.names(finding.logical_id, finding.path):
@@ -125,11 +158,11 @@ class ItemBuilder:
         if concern := self._checks.find_concern(difference, assessment.safeguards, dependents):
             fields.update(concern=concern.reason, reopens_access=concern.reopens_access)
         fields |= self._describe_dependents(dependents)
-        if follow_ups := list_follow_ups(self._checks.scanner, self._result.record, difference):
+        if follow_ups := _list_follow_ups(self._checks.scanner, self._result.record, difference):
             fields["follow_ups"] = follow_ups
 
         consequences = list(assessment.consequences)
-        if rating := rate_snapshot_value(self._checks, difference, self._accounts):
+        if rating := _rate_snapshot_value(self._checks, difference, self._accounts):
             consequences.append(rating)
             fields["details"] = (SNAPSHOT_LABEL, *fields.get("details", ()))
             is_worse_than_drift = rating.level.rank < finding.severity.level.rank
@@ -166,7 +199,7 @@ class ItemBuilder:
         return item.set_masked_hash(compute_values_hash(changes))
 
     def _build_risks(
-        self, difference: Difference, consequences: Iterable[Consequence], *, removal: bool
+        self, difference: Difference, consequences: Iterable[_Consequence], *, removal: bool
     ) -> list[PlanRisk]:
         logical_id = self._result.record.logical_id
         path = format_path(difference.printed_path)
@@ -174,3 +207,133 @@ class ItemBuilder:
             PlanRisk(logical_id=logical_id, path=path, removal=removal, severity=level, reason=reason)
             for level, reason in consequences
         ]
+
+
+def _assess_write(
+    checks: ResourceChecks, difference: Difference, written: Any, dependents: Sequence[Dependent]
+) -> _WriteRisks:
+    """Rate the write that undoes a difference with the value `written`, and also changes `dependents`."""
+    if difference.path:
+        changes = [difference]
+    else:
+        # A deleted attachment is put back with all its properties.
+        changes = [Difference(path=(name,), expected=value) for name, value in written.items()]
+    changes += list_known_changes(dependents)
+
+    consequences = []
+    for change in changes:
+        for severity in classify_update(checks.result.record, change.path, change.live, change.expected):
+            consequences.append(_Consequence(severity.level, severity.reason))
+
+    safeguards = checks.safeguards.list_all(difference)
+    consequences += (_Consequence(safeguard.level, safeguard.consequence) for safeguard in safeguards)
+    if loses_masked_value(checks.result, difference, written):
+        consequences.append(_Consequence(SeverityLevel.MEDIUM, _LOST_VALUE))
+    return _WriteRisks(consequences, [safeguard for safeguard in safeguards if not safeguard.only_warns])
+
+
+def _rate_snapshot_value(
+    checks: ResourceChecks, difference: Difference, own_accounts: list[str]
+) -> _Consequence | None:
+    """Rate a write whose value comes from the snapshot. Return None for any other.
+
+    A compromised scanner could have chosen that value, so the write is rated like a manual edit.
+    """
+    if not is_from_snapshot(checks.result, difference):
+        return None
+
+    record = checks.result.record
+    edit = Difference(path=difference.path, expected=difference.live, live=difference.expected)
+    classifier = StackClassifier(checks.scanner.state.records, own_accounts)
+    rating = classifier.classify(edit, record.resource_type, record.baseline)
+    reason = checks.scanner.resolver.redactor.redact_text(f"{SNAPSHOT_LABEL}; as an edit: {rating.reason}")
+    return _Consequence(rating.level, reason)
+
+
+def list_details(finding: Finding, accounts: Sequence[str]) -> tuple[str, ...]:
+    """Return the most severe of the statements or fields in which a long value differs."""
+    whole = Difference(
+        path=finding.path,
+        expected=strip_fingerprints(finding.expected),
+        live=strip_fingerprints(finding.live),
+    )
+    parts = _split_statements(whole) or _split_fields(whole)
+    classifier = StackClassifier({}, accounts)
+    ranks = {
+        text: classifier.classify(part, finding.resource_type, {}).level.rank for text, part in parts.items()
+    }
+
+    texts = sorted(ranks, key=lambda text: ranks[text])
+    top_rank = min(ranks.values())
+    # A lower rank is more severe. If some parts are as severe as the whole finding, show only the worst.
+    # Otherwise any part may contribute to the rating, so none is dropped here.
+    if top_rank <= finding.severity.level.rank:
+        texts = [text for text in texts if ranks[text] == top_rank]
+    return tuple(texts[:_MAX_DETAILS])
+
+
+def _split_statements(whole: Difference) -> dict[str, Difference]:
+    """Return a difference for each added or removed policy statement, by its description."""
+    expected = extract_statements(whole.expected)
+    live = extract_statements(whole.live)
+    path = whole.path[:1]
+
+    parts = {}
+    for statement in live:
+        if statement not in expected:
+            text = f"added statement {_format_statement(statement)}"
+            parts[text] = Difference(path=path, live={"Statement": [statement]})
+    for statement in expected:
+        if statement not in live:
+            text = f"removed statement {_format_statement(statement)}"
+            parts[text] = Difference(path=path, expected={"Statement": [statement]})
+    return parts
+
+
+def _split_fields(whole: Difference) -> dict[str, Difference]:
+    """Return a difference for each changed field, by its description."""
+    parts = {}
+    for leaf in split_change(whole):
+        inner_path = tuple(step for step in leaf.path[len(whole.path) :] if step != "*")
+        name = format_path(inner_path) or "value"
+        if leaf.after is ABSENT:
+            text = f"{name} is not set"
+        else:
+            text = f"{name} is {format_json(leaf.after)}"
+        part = Difference(path=leaf.path, expected=leaf.before, live=leaf.after)
+        parts[shorten(text, _MAX_FIELD_LENGTH)] = part
+    return parts
+
+
+def _format_statement(statement: Any) -> str:
+    texts = {name: format_json(value) for name, value in statement.items()}
+    if "Resource" in texts:
+        # Only resources are shortened: the one that raises a rating is `*`, which sorts first.
+        texts["Resource"] = shorten(texts["Resource"], _MAX_FIELD_LENGTH)
+    return ", ".join(f"{name}: {text}" for name, text in texts.items())
+
+
+def _list_follow_ups(
+    scanner: ResourceScanner, record: ResourceState, difference: Difference
+) -> tuple[str, ...]:
+    """Return the redacted steps that the resource's type declares for the reverted property."""
+    declaration = get_declaration(record.resource_type)
+    if declaration is None or declaration.follow_up is None or not difference.path:
+        return ()
+
+    stack = _MaskedLookup(scanner.context)
+    property_name = str(difference.path[0])
+    steps = declaration.follow_up.list_steps(property_name, stack.mask(record), stack, scanner.context.region)
+    return tuple(map(scanner.resolver.redactor.redact_text, steps))
+
+
+class _MaskedLookup(NamedTuple):
+    """Looks up the stack's resources without the physical ids that were built from a secret."""
+
+    context: ComparisonContext
+
+    def mask(self, record: ResourceState) -> ResourceState:
+        return replace(record, physical_id=mask_physical_id(record, self.context.siblings))
+
+    def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
+        return map(self.mask, self.context.find_by_type(*type_names))

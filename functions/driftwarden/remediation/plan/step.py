@@ -1,19 +1,24 @@
 """Plan the step of one resource: the update that restores its selected values.
 
 A top-level property that cannot be written becomes a refusal, and the others are still reverted.
+
+An expected value usually comes from the baseline, which is the template or a read just after the deploy. For
+an undeclared value, it can come from the scanner's snapshot instead.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
+from driftwarden.compare.controllers import apply_controllers
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, ResourceResult
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Outcome
+from driftwarden.core.model import Outcome, Path, Properties
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
+from driftwarden.core.redacted import RedactedPath
 from driftwarden.remediation.model.hashes import compute_live_hash
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.plan import (
@@ -24,14 +29,14 @@ from driftwarden.remediation.model.plan import (
     sort_by_severity,
 )
 from driftwarden.remediation.plan.checks import ResourceChecks
-from driftwarden.remediation.plan.draft import UpdateDraft, build_draft
 from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.safeguards import preconditions
 from driftwarden.remediation.safeguards.declared_warnings import list_warnings
 from driftwarden.remediation.safeguards.shared_resources import list_conflict_warnings
+from driftwarden.remediation.safeguards.snapshot_values import is_from_snapshot
 from driftwarden.remediation.write.dependents import add_dependents
-from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.remediation.write.dry_run import Blocker, DryRunner
+from driftwarden.remediation.write.desired import DesiredProperties, add_expected_values, build_desired
+from driftwarden.remediation.write.dry_run import Blocker, DryRunner, exclude_properties
 from driftwarden.remediation.write.scope import list_written_paths
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import MASK, ResolvedBaseline
@@ -54,6 +59,26 @@ class ResolvedStep:
 
 ResourcePlan: TypeAlias = tuple[ResolvedStep | None, list[RefusedResource]]
 """The update of one resource, if it needs one, and the refusals for what that excludes."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _UpdateDraft:
+    """An update that is being planned. Contains secrets.
+
+    Attributes:
+        desired: All properties after the update.
+        blockers: By name, why each top-level property that is left out cannot be written.
+        paths_without_baseline: The selected paths that keep their live value, for lack of an expected one.
+    """
+
+    desired: DesiredProperties
+    blockers: dict[str, Blocker]
+    paths_without_baseline: Sequence[RedactedPath]
+
+    def exclude(self, blockers: dict[str, Blocker], live: Properties) -> _UpdateDraft:
+        """Return a draft in which these properties keep their live values too."""
+        combined = self.blockers | blockers
+        return replace(self, blockers=combined, desired=exclude_properties(self.desired, combined, live))
 
 
 class StepPlanner:
@@ -81,12 +106,12 @@ class StepPlanner:
 
     def plan(self, runner: DryRunner) -> ResourcePlan:
         """Return the step, if anything can be written, and the refusals."""
-        draft = build_draft(self.result, self.baseline, self.differences, self.checks)
+        draft = _build_draft(self.result, self.baseline, self.differences, self.checks)
         if self.is_recreation:
             return self._plan_recreation(draft, runner)
         return self._plan_update(draft, runner)
 
-    def _plan_update(self, draft: UpdateDraft, runner: DryRunner) -> ResourcePlan:
+    def _plan_update(self, draft: _UpdateDraft, runner: DryRunner) -> ResourcePlan:
         """Leave out the properties that fail a precondition or the dry run, and write the others."""
         blockers = preconditions.find_blockers(self.record, draft.desired, self.live, self.context)
         allowed = draft.exclude(blockers, self.live)
@@ -98,7 +123,7 @@ class StepPlanner:
             return None, [self._refuse_resource(writable)]
         return self._build_step(writable, runner), list(self._iter_property_refusals(writable))
 
-    def _plan_recreation(self, draft: UpdateDraft, runner: DryRunner) -> ResourcePlan:
+    def _plan_recreation(self, draft: _UpdateDraft, runner: DryRunner) -> ResourcePlan:
         """Put back a deleted attachment, such as a bucket policy, with all its properties or not at all."""
         if draft.blockers:
             return None, [self._refuse_lost_masks(draft) or self._refuse_resource(draft)]
@@ -109,7 +134,7 @@ class StepPlanner:
             return None, [self._refuse_resource(draft)]
         return self._build_step(draft, runner), []
 
-    def _refuse_lost_masks(self, draft: UpdateDraft) -> RefusedResource | None:
+    def _refuse_lost_masks(self, draft: _UpdateDraft) -> RefusedResource | None:
         """Refuse the whole resource, as cdkd does, if a masked expected value has no live value to keep."""
         reason = _join_reasons(
             draft.blockers[str(path[0])]
@@ -120,7 +145,7 @@ class StepPlanner:
             return None
         return self._refuse(draft, RefusalKind.UNRESOLVABLE, reason, self.differences)
 
-    def _refuse_resource(self, draft: UpdateDraft) -> RefusedResource:
+    def _refuse_resource(self, draft: _UpdateDraft) -> RefusedResource:
         """Build one refusal with all reasons why nothing is written."""
         if blockers := draft.blockers.values():
             kind = min((blocker.kind for blocker in blockers), key=_REFUSAL_PRIORITY.index)
@@ -128,7 +153,7 @@ class StepPlanner:
         reason = self._explain_empty_update(draft.desired)
         return self._refuse(draft, RefusalKind.LEFT_ALONE, reason, self.differences)
 
-    def _iter_property_refusals(self, draft: UpdateDraft) -> Iterator[RefusedResource]:
+    def _iter_property_refusals(self, draft: _UpdateDraft) -> Iterator[RefusedResource]:
         for kind in _REFUSAL_PRIORITY:
             names = sorted(name for name, blocker in draft.blockers.items() if blocker.kind is kind)
             if names:
@@ -136,7 +161,7 @@ class StepPlanner:
                 refused = [item for item in self.differences if item.path[0] in names]
                 yield self._refuse(draft, kind, reason, refused)
 
-    def _build_step(self, draft: UpdateDraft, runner: DryRunner) -> ResolvedStep:
+    def _build_step(self, draft: _UpdateDraft, runner: DryRunner) -> ResolvedStep:
         desired = draft.desired
         warnings = runner.run(desired).warnings
         written = list_written_paths(self.record, self.live, desired.values)
@@ -200,7 +225,7 @@ class StepPlanner:
         )
 
     def _refuse(
-        self, draft: UpdateDraft, kind: RefusalKind, reason: str, differences: Iterable[Difference]
+        self, draft: _UpdateDraft, kind: RefusalKind, reason: str, differences: Iterable[Difference]
     ) -> RefusedResource:
         changes = self.builder.build_refused(differences)
         left_alone = self._redact_all(draft.desired.possible_defaults)
@@ -237,3 +262,47 @@ def build_refusal(
         changes=changes,
         left_alone=left_alone,
     )
+
+
+def _build_draft(
+    result: ResourceScanResult,
+    baseline: ResolvedBaseline,
+    selected: Sequence[Difference],
+    checks: ResourceChecks,
+) -> _UpdateDraft:
+    """Draft the update that undoes the selected differences, or restores all of a deleted resource."""
+    record = result.record
+    live = result.live or {}
+    context = checks.scanner.context
+
+    from_snapshot = [item for item in selected if is_from_snapshot(result, item)]
+    if result.resource.outcome is Outcome.DELETED:
+        from_baseline = [Difference(path=(name,)) for name in record.properties]
+    else:
+        from_baseline = [item for item in selected if item not in from_snapshot]
+
+    _, expected = apply_controllers(record, baseline.values, live, context)
+    known_names = expected.keys() | record.properties.keys()
+    paths = [item.path for item in from_baseline if item.path[0] in known_names]
+    without_baseline = [item.printed_path for item in from_baseline if item.path[0] not in known_names]
+
+    ignored = _list_suppressed_paths(result, selected)
+    is_selected_by_path = all(map(checks.is_selected_by_path, selected))
+    desired = build_desired(
+        record, baseline, live, context, paths, ignored, drop_extra_pairs=is_selected_by_path
+    )
+    if from_snapshot:
+        add_expected_values(desired, record, baseline, context, from_snapshot, ignored)
+
+    blockers = {name: Blocker(RefusalKind.UNRESOLVABLE, reason) for name, reason in desired.refused.items()}
+    return _UpdateDraft(desired=desired, blockers=blockers, paths_without_baseline=without_baseline)
+
+
+def _list_suppressed_paths(result: ResourceScanResult, selected: Sequence[Difference]) -> frozenset[Path]:
+    """Return the paths that stay as they are.
+
+    An inline policy has one copy per target, such as a role. Only suppressions in the selected copies count.
+    """
+    selected_targets = {item.target for item in selected}
+    suppressed = [item for item in result.differences if item.suppression]
+    return frozenset(item.path for item in suppressed if not item.target or item.target in selected_targets)

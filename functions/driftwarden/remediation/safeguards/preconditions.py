@@ -6,8 +6,9 @@ the type's declaration and the stack. The writers' own checks run in `write/dry_
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
+from typing import Any
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON, find_gaps
@@ -15,17 +16,17 @@ from driftwarden.compare.siblings.autoscaling import get_autoscaled_paths, is_el
 from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.permissions.write_permissions import uses_cloud_control
 from driftwarden.remediation.safeguards.declared_warnings import differs_at, find_refusals
-from driftwarden.remediation.safeguards.scaled_values import changes_scaled_value
 from driftwarden.remediation.safeguards.shared_resources import find_conflicts
 from driftwarden.remediation.write.declarations import find_unwritable_reason, get_written_properties
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources.registry import select_reader, select_writer
+from driftwarden.resources.schema import SchemaPath
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, Write
 
@@ -115,7 +116,7 @@ def _find_refused(
         blockers[path.partition(".")[0]] = Blocker(RefusalKind.REFUSED, f"{path}: {text}")
     for pattern in get_autoscaled_paths(record, context):
         is_scaled = partial(is_element_scaled, record, context, pattern)
-        if pattern[0] in desired.drifted and changes_scaled_value(desired.values, live, pattern, is_scaled):
+        if pattern[0] in desired.drifted and _changes_scaled_value(desired.values, live, pattern, is_scaled):
             reason = f"{format_path(pattern)} is set by scaling, which a revert would undo"
             blockers[pattern[0]] = Blocker(RefusalKind.REFUSED, reason)
     return blockers
@@ -143,3 +144,34 @@ def _is_one_request(write: AnyWrite) -> bool:
     if isinstance(write, CustomWrite):
         return not write.writes_all_properties
     return isinstance(write, Write) and (write.resends_unchanged or write.finalize_request is not None)
+
+
+def _changes_scaled_value(
+    desired: Mapping[str, Any], live: Properties, pattern: SchemaPath, is_scaled: Callable[[Any], bool]
+) -> bool:
+    """Return whether the revert changes an autoscaled value. `*` in `pattern` is a DynamoDB index."""
+    target = dict(_iter_values(desired, pattern, ()))
+    current = dict(_iter_values(live, pattern, ()))
+    return any(
+        target[location] != current[location]
+        for location in target.keys() & current.keys()
+        if "*" not in pattern or is_scaled({"IndexName": location[pattern.index("*")]})
+    )
+
+
+def _iter_values(
+    value: Any, pattern: SchemaPath, location: tuple[Any, ...]
+) -> Iterator[tuple[tuple[Any, ...], Any]]:
+    """Yield (location, value) for each match of a schema path. List elements are keyed by IndexName."""
+    if not pattern:
+        yield location, value
+    elif pattern[0] == "*":
+        if not isinstance(value, list):
+            return
+        for item in value:
+            name = None
+            if isinstance(item, Mapping):
+                name = item.get("IndexName")
+            yield from _iter_values(item, pattern[1:], (*location, name))
+    elif isinstance(value, Mapping) and value.get(pattern[0], ABSENT) is not ABSENT:
+        yield from _iter_values(value[pattern[0]], pattern[1:], (*location, pattern[0]))

@@ -6,20 +6,26 @@ For example, AWS has `{A: 9, B: 9}` and the baseline `{A: 1, B: 2}`. A revert of
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+import json
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from driftwarden.compare import ComparisonContext
+from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.controllers import apply_controllers
+from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import replace_element
 from driftwarden.compare.siblings.preserve import preserve_foreign_values
 from driftwarden.compare.siblings.shared_property import list_shared_properties
+from driftwarden.compare.template import mark_unknown_values
 from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
-from driftwarden.remediation.write.merge import BaselineMerger
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, SecretText
+from driftwarden.remediation.write.element_matching import replace_masks_with_unknown
+from driftwarden.remediation.write.scope import limit_to_paths
+from driftwarden.remediation.write.value_merge import MergeNotes, ValueMerger
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.placeholders import Placeholder, find_new_placeholder
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
@@ -64,7 +70,7 @@ def build_desired(
     """
     record, expected = apply_controllers(record, baseline.values, live, context)
     baseline = replace(baseline, values=expected)
-    merger = BaselineMerger(record, baseline, context, ignored, drop_extra_pairs=drop_extra_pairs)
+    merger = _BaselineMerger(record, baseline, context, ignored, drop_extra_pairs=drop_extra_pairs)
     desired = DesiredProperties(values=dict(live))
 
     # AWS returns some properties under another name than the template uses.
@@ -141,3 +147,63 @@ def format_placeholder_refusal(key: str, placeholder: Placeholder) -> str:
     return (
         f"{location} would be written with {placeholder.kind} in it instead of the value; {RESTORE_BY_HAND}"
     )
+
+
+class _BaselineMerger:
+    """Merges a baseline into the live properties of one resource. `notes` collects what is not reverted."""
+
+    def __init__(
+        self,
+        record: ResourceState,
+        baseline: ResolvedBaseline,
+        context: ComparisonContext,
+        ignored: frozenset[Path],
+        *,
+        drop_extra_pairs: bool,
+    ) -> None:
+        self.notes = MergeNotes()
+        self.differ = ResourceDiffer.from_record(record, replace_masks_with_unknown(baseline.values), context)
+        self._record = record
+        self._baseline = baseline
+        self._ignored = ignored
+        self._drop_extra_pairs = drop_extra_pairs
+
+    def merge_property(self, key: str, live_value: Any, paths: Collection[Path]) -> Any:
+        """Return the live value of a top-level property, with the values at `paths` reverted."""
+        # Tags have no defaults, so the template describes them as completely as a capture does.
+        prop = self.differ.root.get_child(key)
+        is_described = key in self._baseline.values or prop.is_resource_tags
+        merger = ValueMerger(
+            record=self._record,
+            baseline=self._baseline,
+            differ=self.differ,
+            notes=self.notes,
+            ignored=self._ignored,
+            has_capture=self._record.cdkd_capture is not None and is_described,
+            drop_extra_pairs=self._drop_extra_pairs,
+        )
+
+        expected = self._get_baseline_value(key)
+        parsed_live = live_value
+        if isinstance(expected, Mapping | list):
+            parsed_live = try_parse_json(live_value)
+
+        merged = merger.merge(prop, expected, parsed_live, (key,))
+        limited = limit_to_paths(self._record.resource_type, {key: parsed_live}, {key: merged}, paths)
+        value = limited.get(key, ABSENT)
+        if value is parsed_live:
+            return live_value
+        return _serialize_like_baseline(self._record.baseline.get(key, ABSENT), value)
+
+    def _get_baseline_value(self, key: str) -> Any:
+        """Return a property's baseline value, falling back to the template if it was not captured."""
+        if key in self._baseline.values or key not in self._record.properties:
+            return self._baseline.values.get(key, ABSENT)
+        return mark_unknown_values(self._record.properties[key])
+
+
+def _serialize_like_baseline(raw: Any, value: Any) -> Any:
+    """Serialize a document to JSON if the baseline stores it as a string."""
+    if not isinstance(raw, str) or not isinstance(value, Mapping | list):
+        return value
+    return SecretText(json.dumps(unwrap_secrets(value), ensure_ascii=False, separators=(",", ":")))

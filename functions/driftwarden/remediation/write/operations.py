@@ -1,15 +1,18 @@
-"""Send the requests of one plain write or tag write."""
+"""Send the requests of one plain write or tag write.
+
+API Gateway's update requests get their values as `patchOperations`.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.errors import UpdateWithheld
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.write import patches
+from driftwarden.core.property_paths import escape_pointer_token
 from driftwarden.remediation.write.declarations import (
     get_removed_paths,
     get_serializer,
@@ -20,9 +23,21 @@ from driftwarden.remediation.write.declarations import (
 )
 from driftwarden.remediation.write.requests import build_request, serialize_value
 from driftwarden.remediation.write.update import UpdateContext, is_unset
+from driftwarden.resources.spec.converters import number
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.writes import CustomWrite, ListWrite, RequestBody, TagWrite, Write
+
+PatchOperation = dict[str, str]
+
+_ADDED_MAPS: Final = ("/requestModels", "/requestParameters", "/requestTemplates")
+"""Maps whose missing keys need `add`. Others, such as stage variables, accept only `replace`.
+
+This and `_KEYED_LISTS` follow Terraform's aws_api_gateway_method, _integration, _rest_api and _stage.
+"""
+
+_KEYED_LISTS: Final = ("/binaryMediaTypes", "/cacheKeyParameters")
+"""The lists whose elements are named in the path, not in the value."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,14 +123,14 @@ def _serialize(write: Write, prop: Prop, convert: Callable[[Any], Any], value: A
 
 def _iter_patch_operations(
     write: Write, update: UpdateContext, values: Iterable[_RequestValue]
-) -> Iterator[patches.PatchOperation]:
+) -> Iterator[PatchOperation]:
     for item in values:
         path = item.path
         convert = get_serializer(update.spec, path)
         live = _serialize(write, update.spec.properties[path], convert, get_path(update.live, path))
         if live is ABSENT:
             live = None
-        yield from patches.build_patch_operations(item.member.rstrip("/"), item.value, live)
+        yield from build_patch_operations(item.member.rstrip("/"), item.value, live)
 
 
 def _send_one(write: Write, update: UpdateContext, member: str, value: Any) -> None:
@@ -153,3 +168,44 @@ def record_withheld(update: UpdateContext, *paths: str) -> Iterator[None]:
     except UpdateWithheld as error:
         names = {path.partition(".")[0] for path in paths if update.differs(path)}
         update.withheld.update(dict.fromkeys(sorted(names), str(error)))
+
+
+def build_patch_operations(pointer: str, desired: Any, live: Any) -> Iterator[PatchOperation]:
+    """Yield the operations that change `live` into `desired`.
+
+    None removes a value. Scalars are sent as strings. Lists are treated as sets, with additions first. Extra
+    map entries are removed, except nested objects that the baseline does not have.
+    """
+    if desired == live:
+        return
+    if desired is None:
+        yield {"op": "remove", "path": pointer}
+    elif isinstance(desired, Mapping):
+        yield from _iter_map_operations(pointer, desired, live or {})
+    elif isinstance(desired, list):
+        desired_items = set(desired)
+        live_items = set(live or ())
+        for item in sorted(desired_items - live_items):
+            yield _build_list_operation("add", pointer, item)
+        for item in sorted(live_items - desired_items):
+            yield _build_list_operation("remove", pointer, item)
+    elif live is None and pointer.rpartition("/")[0] in _ADDED_MAPS:
+        yield {"op": "add", "path": pointer, "value": number.write(desired)}
+    else:
+        yield {"op": "replace", "path": pointer, "value": number.write(desired)}
+
+
+def _iter_map_operations(
+    pointer: str, desired: Mapping[str, Any], live: Mapping[str, Any]
+) -> Iterator[PatchOperation]:
+    for name, value in desired.items():
+        yield from build_patch_operations(f"{pointer}/{escape_pointer_token(name)}", value, live.get(name))
+    for name in sorted(live.keys() - desired.keys()):
+        if not isinstance(live[name], Mapping):
+            yield {"op": "remove", "path": f"{pointer}/{escape_pointer_token(name)}"}
+
+
+def _build_list_operation(op: str, pointer: str, item: str) -> PatchOperation:
+    if pointer in _KEYED_LISTS:
+        return {"op": op, "path": f"{pointer}/{escape_pointer_token(item)}", "value": ""}
+    return {"op": op, "path": pointer, "value": item}

@@ -6,7 +6,7 @@ import time
 import uuid
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from botocore import xform_name
 from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
@@ -14,17 +14,39 @@ from botocore.utils import ArgumentGenerator
 from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import get_error_code
+from driftwarden.aws.denials import advise_on_denied_write, find_denied_action
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
 from driftwarden.core.errors import StateError, UpdateFailed
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.write.write_errors import (
-    RETRYABLE_CODES,
-    build_update_error,
-    build_validation_error,
-    check_failed_entries,
-)
 from driftwarden.resources.scalars import convert_scalars
 from driftwarden.scan.read.context import ReadContext
+
+_RETRYABLE_CODES: Final = frozenset(
+    {
+        "ConcurrentModification",
+        "ConcurrentModificationException",
+        "ConcurrentOperationException",
+        "ConcurrentUpdateException",
+        "ConflictException",
+        "InvalidCacheClusterState",
+        "InvalidDBClusterStateFault",
+        "InvalidDBInstanceState",
+        "InvalidDBInstanceStateFault",
+        "OperationAborted",
+        "PriorRequestNotComplete",
+        "RequestLimitExceeded",
+        "ResourceConflictException",
+        "ResourceInUseException",
+        "ScalingActivityInProgress",
+        "SlowDown",
+        "Throttling",
+        "ThrottlingException",
+        "TooManyRequestsException",
+        "TooManyUpdates",
+        "UpdateInProgressException",
+    }
+)
+"""Error codes that guarantee the request had no effect. Other errors are unsafe to retry."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -100,7 +122,7 @@ class LiveSender:
         params = convert_scalars(
             client.meta.service_model.operation_model(operation.name).input_shape, params
         )
-        retryable = RETRYABLE_CODES | frozenset(read_context.spec.retryable_codes)
+        retryable = _RETRYABLE_CODES | frozenset(read_context.spec.retryable_codes)
         delays = iter(self.timeouts.retry_delays)
         while True:
             read_context.access.wait_for_quota(operation.service, operation.name, region)
@@ -108,17 +130,17 @@ class LiveSender:
             self.requests.append(WriteRequest(operation.name, operation.action, params))
             try:
                 response = getattr(client, xform_name(operation.name))(**params)
-                return check_failed_entries(response, operation.label)
+                return _check_failed_entries(response, operation.label)
             except ClientError as error:
                 code = get_error_code(error)
                 if code in already_applied_codes:
                     return ABSENT
                 delay = next(delays, None)
                 if code not in retryable or delay is None:
-                    raise build_update_error(error, operation.label, code, operation.action) from error
+                    raise _build_update_error(error, operation.label, code, operation.action) from error
                 self.pause(delay)
             except ParamValidationError as error:
-                raise build_validation_error(operation.label) from error
+                raise _build_validation_error(operation.label) from error
             except BotoCoreError as error:
                 raise UpdateFailed(
                     f"{operation.label} got no response ({type(error).__name__}), so it may or may not "
@@ -150,9 +172,36 @@ class DryRunSender:
         tokens = dict.fromkeys(model.idempotent_members, str(uuid.uuid4()))  # botocore would add them.
         params = convert_scalars(model.input_shape, {**tokens, **params})
         if model.input_shape and ParamValidator().validate(params, model.input_shape).has_errors():
-            raise build_validation_error(operation.label)
+            raise _build_validation_error(operation.label)
 
         self.requests.append(WriteRequest(operation.name, operation.action, params))
         if not model.output_shape:
             return {}
         return ArgumentGenerator(use_member_names=True).generate_skeleton(model.output_shape)
+
+
+def _check_failed_entries(response: Mapping[str, Any], operation: str) -> Mapping[str, Any]:
+    """Return the response, or raise if it reports a partial failure."""
+    if response.get("Unsuccessful"):
+        raise UpdateFailed(f"{operation} failed: {response['Unsuccessful'][0].get('Error')}")
+    if response.get("FailedEntryCount"):
+        first: Mapping[str, Any] = next(iter(response.get("FailedEntries", ())), {})
+        detail = " ".join(text for text in first.values() if isinstance(text, str))
+        raise UpdateFailed(f"{operation} rejected some entries: {detail}")
+    return response
+
+
+def _build_validation_error(operation: str) -> UpdateFailed:
+    """Return the error for invalid parameters, without botocore's report, which quotes their values."""
+    return UpdateFailed(f"{operation} was not sent, because parameter validation failed")
+
+
+def _build_update_error(error: ClientError, operation: str, code: str, action: str) -> UpdateFailed:
+    """Return the error for a failed write, with advice if the IAM `action` was denied."""
+    message = get_error_message(error)
+    text = f"{operation} failed with {code or 'no error code'}"
+    if message:
+        text += f" ({message})"
+    if code in ACCESS_DENIED_CODES or find_denied_action(message):
+        text += f". {advise_on_denied_write(action, message)}"
+    return UpdateFailed(text, code=code)

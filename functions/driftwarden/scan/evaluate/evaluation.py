@@ -4,14 +4,21 @@ This runs after all resources are read, because one resource can contain another
 
 A difference has the real values, and its finding is the redacted form. A gap is fixable if the user can do
 something about it, such as granting a permission.
+
+Each resource that needs attention also gets its physical id and a console link. The report warns about the
+stack's managing tool, its rules, and values of unknown ownership.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from typing import Final
+from urllib.parse import quote
 
+from driftwarden.aws.console import build_console_url, decode_console_url
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.exit_codes import is_incomplete
@@ -25,23 +32,36 @@ from driftwarden.core.findings import (
 )
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import make_unique
-from driftwarden.core.model import NotComparedCause, Outcome, Path, Severity, SeverityLevel, StackId
+from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.core.model import (
+    NotComparedCause,
+    Outcome,
+    Path,
+    ResourceState,
+    Severity,
+    SeverityLevel,
+    StackId,
+    StackState,
+)
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
+from driftwarden.core.unknown_values import is_hidden
 from driftwarden.findings.edits import Author
+from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher
 from driftwarden.scan.evaluate.custom_resources import CustomResources
 from driftwarden.scan.evaluate.finding_ids import assign_ids
-from driftwarden.scan.evaluate.identifiers import add_identifiers
 from driftwarden.scan.evaluate.rules import RuleMatcher
-from driftwarden.scan.evaluate.warnings import iter_file_warnings, iter_ownership_warnings, iter_tool_warnings
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.unsettled import UNSETTLED_REASON, find_unsettled
 from driftwarden.scan.snapshots.acceptances import list_acceptances
 from driftwarden.secrets.findings import exposes_credential
+from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.physical_ids import list_secret_ids, mask_physical_id
+from driftwarden.secrets.references import MASK
 
 _NOT_SELECTED = Suppression(kind=SuppressionKind.NOT_SELECTED, reason=NOT_SELECTED)
 _PLAINTEXT_CREDENTIAL = Severity(
@@ -51,6 +71,8 @@ _UNVERIFIED_NOTE = (
     "the expected value is no longer known, so Driftwarden cannot verify the live one: if it is correct, "
     "accept it"
 )
+
+_PLACEHOLDER: Final = re.compile(r"\{([\w.]+)\}")
 
 
 class StackEvaluator:
@@ -91,10 +113,10 @@ class StackEvaluator:
 
     def iter_warnings(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
         """Yield the stack's warnings for evaluated results."""
-        yield from iter_tool_warnings(self._scanner.state, results)
+        yield from _iter_tool_warnings(self._scanner.state, results)
         yield from self._rules.warnings
-        yield from iter_file_warnings(self._scanner, self._rules_source, results)
-        yield from iter_ownership_warnings(results)
+        yield from _iter_file_warnings(self._scanner, self._rules_source, results)
+        yield from _iter_ownership_warnings(results)
 
     def _evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
         resource = result.resource
@@ -222,3 +244,103 @@ def describe_ownership(difference: Difference) -> str:
     if difference.owner_stack:
         return f"stack {difference.owner_stack} declares it with another value; revert it there"
     return ""
+
+
+def add_identifiers(resource: ResourceResult, state: StackState) -> ResourceResult:
+    """Return the result with its `physical_id`, `construct_path` and `console_url`."""
+    record = state.records.get(resource.logical_id)
+
+    if record is None or not record.physical_id:
+        return resource
+    physical_id = mask_physical_id(record, state.records)
+    page = _find_declared_page(record) or _build_generic_page(record)
+    is_secret = physical_id == MASK or any(
+        text in decode_console_url(page) for text in list_secret_ids(record, state.records)
+    )
+    url = ""
+    if not is_secret:
+        url = build_console_url(state.ref.region, page)
+    return replace(resource, physical_id=physical_id, console_url=url, construct_path=record.construct_path)
+
+
+def _find_declared_page(record: ResourceState) -> str:
+    """Fill in the type's `console_page`. Return "" if it has none, or a value is missing or secret."""
+    declaration = get_declaration(record.resource_type)
+    if declaration is None:
+        return ""
+    page = declaration.console_page
+    for name in _PLACEHOLDER.findall(page):
+        value = _get_placeholder_value(record, name)
+        if not isinstance(value, str) or is_hidden(value):
+            return ""
+        page = page.replace(f"{{{name}}}", _encode(value))
+    # The CloudWatch Logs console encodes names twice, with `$` for the outer `%`.
+    if "#logsV2:" not in page:
+        return page
+    return page.replace("%", "$25")
+
+
+def _get_placeholder_value(record: ResourceState, name: str) -> object:
+    """Look up `id`, a part of a composite id such as `id.0`, or a property such as `props.Name`."""
+    if name == "id":
+        return record.physical_id
+    path: list[str | int] = []
+    for part in name.split("."):
+        if part.isdigit():
+            path.append(int(part))
+        else:
+            path.append(part)
+    sources = {"id": record.physical_id.split("|"), "props": record.properties}
+    return get_nested_value(sources, tuple(path))
+
+
+def _build_generic_page(record: ResourceState) -> str:
+    """Use the console's ARN redirect (as the AWS Toolkits do), or else a Resource Explorer search."""
+    type_name = record.resource_type.rpartition("::")[2]
+    for value in (record.physical_id, *map(record.attributes.get, ("Arn", f"{type_name}Arn"))):
+        if isinstance(value, str) and value.startswith("arn:") and "|" not in value:
+            return f"go/view?arn={_encode(value)}"
+    return f"resource-explorer/home#/search?query={_encode(record.physical_id.partition('|')[0])}"
+
+
+def _encode(text: str) -> str:
+    return quote(text, safe="", errors="replace")
+
+
+def _iter_tool_warnings(state: StackState, results: Sequence[ResourceScanResult]) -> Iterator[str]:
+    """Name the tool that manages the stack, if there is one and a difference is reported."""
+    tool = find_managing_tool(state.ref)
+    differences = [item for result in results for item in result.differences]
+    if tool and not all(item.suppression for item in differences):
+        yield tool.note
+
+
+def _iter_file_warnings(
+    scanner: ResourceScanner, rules_source: str, results: Sequence[ResourceScanResult]
+) -> Iterator[str]:
+    """Name the files in S3 whose rules or acceptances applied.
+
+    Any stack can have a deployment's name and outputs, so the reader must see whose files they are.
+    """
+    findings = [finding for result in results for finding in result.findings]
+    kinds = {f.suppression.kind for f in findings if f.suppression and f.suppression.is_exception}
+    if any(gap.acknowledged_by for result in results for gap in result.resource.gaps):
+        kinds.add(SuppressionKind.RULE)
+    is_rerated = any(finding.severity.built_in_level or scanner.trusted_accounts for finding in findings)
+    if rules_source.startswith("s3://") and (SuppressionKind.RULE in kinds or is_rerated):
+        yield f"findings are ignored or rated by the rules in {rules_source}"
+    uri = scanner.state.acceptances_uri
+    if uri and SuppressionKind.ACCEPTANCE in kinds:
+        yield f"findings are suppressed by the accepted values in {uri}"
+
+
+def _iter_ownership_warnings(results: Sequence[ResourceScanResult]) -> Iterator[str]:
+    """Name the resources with a difference that another stack may declare, once for each reason."""
+    names_by_reason: dict[str, set[str]] = {}
+    for result in results:
+        for item in result.differences:
+            if not item.suppression and item.is_foreign.is_unknown:
+                names_by_reason.setdefault(item.is_foreign.reason, set()).add(result.record.logical_id)
+    for reason in sorted(names_by_reason):
+        names = ", ".join(sorted(names_by_reason[reason]))
+        yield f"ownership could not be checked for {names}. {reason}"

@@ -3,6 +3,9 @@
 One rule can cover the whole finding. If the value has several changed parts, such as two statements of a
 policy, rules with longer paths can instead cover each part. One uncovered part keeps the finding visible.
 
+A finding is hidden whether or not the rule pins its value, such as one policy ARN. Hiding a high finding
+normally causes a notice. A pinned value needs none, because the alert about the new rule already named it.
+
 Terms:
     in force: Not expired. An expired rule hides nothing, and causes a warning when it matches.
     limited: A rule that still reports some changes at its path, because it has conditions on the value, an
@@ -19,18 +22,16 @@ from typing import Any
 
 from driftwarden.compare.elements import get_property, has_ordered_elements
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import (
-    Finding,
-    Suppression,
-)
-from driftwarden.core.formatting.paths import format_path, matches_path
+from driftwarden.core.findings import Finding, Suppression
+from driftwarden.core.formatting.paths import Wildcard, format_path, matches_path, matches_segment
 from driftwarden.core.model import ABSENT, Path, SeverityLevel
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule
+from driftwarden.core.rules.value_patterns import iter_scalars
 from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
-from driftwarden.scan.evaluate.pinned_values import choose_suppression
 from driftwarden.scan.evaluate.rule_log import RuleLog
 from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
 
 
@@ -111,7 +112,7 @@ class IgnoreMatcher:
         self._log.record_matches(covering)
         if in_force := self._log.list_in_force(covering):
             self._warn_if_overruled(candidate, in_force)
-            return choose_suppression(in_force, candidate.live, level)
+            return _choose_suppression(in_force, candidate.live, level)
 
         if inside := [rule for rule in allowed if candidate.is_addressed_in_part(rule)]:
             parts = find_changed_parts(candidate.difference, candidate.finding)
@@ -146,7 +147,7 @@ class IgnoreMatcher:
         covering = [rule for rule in exact if rule.matches_live(part.live)]
         self._log.record_matches(covering)
         if in_force := self._log.list_in_force(covering):
-            return choose_suppression(in_force, part.live, level)
+            return _choose_suppression(in_force, part.live, level)
 
         deeper = [rule for rule in matching if len(rule.path) > depth + 1]
         return self._match_parts(part.parts, deeper, depth + 1, level)
@@ -165,3 +166,26 @@ class IgnoreMatcher:
                 if rule.is_limited and candidate.is_addressed(rule) and matches_path(broad.path, rule.path):
                     location = f"{candidate.result.record.logical_id}:{format_path(rule.path)}"
                     self._log.warn(f"{rule} has no effect on {location}: {broad} ignores every value")
+
+
+def _choose_suppression(rules: Sequence[IgnoreRule], live: Any, level: SeverityLevel) -> Suppression:
+    """Return the suppression of one of the rules that match a value. Prefer a rule that restricts it."""
+    for rule in rules:
+        if _pins_value(rule, live, level):
+            return replace(rule.suppression, pins_value=True)
+    return rules[0].suppression
+
+
+def _pins_value(rule: FileRule, live: Any, level: SeverityLevel) -> bool:
+    """Return whether a rule restricts the value that it matched. A critical one allows no `*` in patterns."""
+    patterns = [text for _, pattern in rule.conditions for text in iter_scalars(pattern)]
+    key = rule.path[-1]
+    # The key of a string element, such as a policy ARN, is its value.
+    if isinstance(key, str) and isinstance(live, str) and matches_segment(key, live):
+        patterns.append(key)
+    wildcards = [text for text in patterns if isinstance(text, Wildcard)]
+    if any(MASK in text for text in patterns) or (wildcards and level is SeverityLevel.CRITICAL):
+        return False
+    has_literal = len(wildcards) < len(patterns)
+    has_fixed_text = any(any(wildcard.parts) for wildcard in wildcards)
+    return has_literal or has_fixed_text

@@ -5,7 +5,7 @@ One read has these steps:
 1. `api.py` selects the type's reader, and creates a `ReadContext` (`context.py`), which sends the requests
    through `calls.py` and `access.py`.
 2. `engine.py` runs the calls that the type declares, and converts their responses. `cloud_control.py` does
-   that for a type without a reader of its own. `errors.py` describes a request that failed.
+   that for a type without a reader of its own.
 3. `unmodeled.py`, `unmodeled_nested.py` and `unread_fields.py` find the fields that the read cannot return,
    so that they do not look removed.
 

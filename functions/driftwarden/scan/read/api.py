@@ -1,4 +1,7 @@
-"""Entry points for reading one resource, with its native reader or Cloud Control."""
+"""Entry points for reading one resource, with its native reader or Cloud Control.
+
+A read includes what AWS is still applying to the resource: its pending values, and its status.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import ReadError, log_internal_error
 from driftwarden.core.model import (
+    ABSENT,
     UNKNOWN,
     DeletedResource,
     LiveResource,
@@ -23,13 +27,16 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.property_paths import prune
 from driftwarden.resources.cloud_control import SERVICE as CLOUD_CONTROL_SERVICE
-from driftwarden.resources.registry import find_parent_type, select_reader
+from driftwarden.resources.registry import find_parent_type, get_declaration, select_reader
+from driftwarden.resources.spec.deletion import list_status_paths
+from driftwarden.resources.spec.pending import is_changing_status
+from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError, get_path
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.read.cloud_control import read_with_cloud_control
 from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.read.engine import read_declared_type
-from driftwarden.scan.read.pending import read_pending_changes
+from driftwarden.scan.read.engine import read_declared_type, refresh_main_response
 from driftwarden.scan.read.quotas import RateLimiter
 
 log = logging.getLogger(__name__)
@@ -118,7 +125,7 @@ def _run_reader(context: ReadContext) -> ReadResult:
         else:
             result = read_declared_type(context)
         if isinstance(result, LiveResource):
-            read_pending_changes(context, result.properties)
+            _read_pending_changes(context, result.properties)
         return _add_defined_children(result, context)
     except (AttributeError, LookupError, TypeError, ValueError) as error:
         return _describe_reader_error(context, error)
@@ -213,3 +220,39 @@ def _parse_sibling(logical_id: str, row: Mapping[str, Any]) -> ResourceState:
 @cache
 def _get_default_access(region: str) -> ReadAccess:
     return ReadAccess(region=region, clients=Clients(region=region), rate_limiter=RateLimiter())
+
+
+def _read_pending_changes(context: ReadContext, live: Properties) -> None:
+    """Set `pending_values` and `is_changing` in the context of a finished read."""
+    resource_type = context.record.resource_type
+    declaration = get_declaration(resource_type)
+    reader = context.spec
+    result = context.get("main")
+    context.pending_values = {}
+    if declaration and declaration.pending:
+        if reader is not declaration:
+            reader = declaration.pending_reader
+            result = _send_call(reader, context)
+        context.pending_values = declaration.pending.extract(result)
+
+    statuses = [get_path(live, path) for path in list_status_paths(resource_type)]
+    if reader.calls and reader.calls[0].status_path:
+        statuses.append(get_path(result, reader.calls[0].status_path))
+    context.is_changing = any(map(is_changing_status, statuses))
+
+
+def _send_call(reader: ResourceType, context: ReadContext) -> Any:
+    """Ask the service itself, because Cloud Control returns no pending values.
+
+    Returns:
+        The call's result, or ABSENT if it failed. The live values are then compared as they are.
+    """
+    service_read = ReadContext(reader, context.record, context.access, context.siblings, context.properties)
+    try:
+        refresh_main_response(service_read)
+    except (ReadError, ResourceDeletedError, NotAddressableError) as error:
+        log.info(
+            "The pending values of %s were not read (%s)", context.record.logical_id, type(error).__name__
+        )
+        return ABSENT
+    return service_read.get("main")

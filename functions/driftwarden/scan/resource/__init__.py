@@ -7,7 +7,7 @@
 3. Decide which values it should have, and compare (`current_outputs.py`, `expected.py`).
 4. Check the differences that need more reads or comparisons (`rotation.py`, `foreign_policies.py`,
    `schedules.py`, `policy_copies.py`).
-5. Find the children that no stack declares (`children.py`, `collection_scan.py`, `additions.py`).
+5. Find the children that no stack declares (`children.py`, `additions.py`).
 
 `jobs.py` does that for many resources at once. Later steps of a scan use the other modules: `code.py` checks
 the code of functions, `secret_sources.py` finds more secrets to mask, `rating.py` gives a difference its

@@ -1,23 +1,81 @@
-"""Add a resource's undeclared children to the result of comparing its properties.
+"""Find a resource's undeclared children, and add them to the result of comparing its properties.
 
 A child is something attached to a resource, such as a role's inline policy, and a collection is one kind of
 child. An addition is a child that no stack declares. Some children also appear in a property of their parent,
 so this module avoids reporting one edit twice.
+
+Each live child is one of these, tried in this order:
+
+1. Implied: AWS created it for a declared resource. It is listed as not compared.
+2. Declared by this stack.
+3. Foreign: another stack declares it with these values. It becomes a suppressed difference.
+4. An addition.
+
+A stack may declare a child although no declaration was found. For example, a topic's subscription can belong
+to a stack that we cannot read, or whose deploy is running.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import logging
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import Final, NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.core.findings import Gap, GapCause, Kind, ResourceResult
-from driftwarden.core.model import NotComparedCause, Outcome, Path
-from driftwarden.resources.spec.children import ChildCollection, ParentType
-from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.scan.resource.additions import ScannedChildren
-from driftwarden.scan.resource.collection_scan import CollectionScan
+from driftwarden.compare.child_contents import HIDDEN_DECLARATION
+from driftwarden.compare.children import ChildMatcher
+from driftwarden.compare.foreign_values import (
+    DeclarationLookup,
+    check_child,
+    is_being_removed,
+    iter_declarations,
+)
+from driftwarden.compare.uncertain_children import find_uncertain_children
+from driftwarden.core.answer import Answer, combine_any
+from driftwarden.core.difference import Difference
+from driftwarden.core.errors import ReadError, log_internal_error
+from driftwarden.core.findings import Gap, GapCause, Kind, ResourceResult, Suppression, SuppressionKind
+from driftwarden.core.formatting.names import format_stack_name
+from driftwarden.core.model import ForeignResource, NotComparedCause, Outcome, Path, ResourceState, Severity
+from driftwarden.core.unknown_values import has_masked
+from driftwarden.resources.spec.children import Child, ChildCollection, ParentType
+from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
+from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
+from driftwarden.scan.read.children import ChildReadContext
+from driftwarden.scan.resource.additions import Addition, ScannedChildren, get_definition
 from driftwarden.scan.resource.result import ResourceScanResult
+
+log = logging.getLogger(__name__)
+
+_MAX_DESCRIBED: Final = 300
+"""The most children per collection whose details are read, at one or more requests each."""
+
+
+class _OtherOwner(NamedTuple):
+    """A resource of another stack that declares a child, but not certainly with its live values."""
+
+    resource: ForeignResource
+    has_same_values: Answer
+
+
+class _Unmatched(NamedTuple):
+    """The children that no declaration fully matches. `other_owners` is keyed by a child's identity."""
+
+    children: list[Child]
+    other_owners: dict[str, _OtherOwner]
+
+
+class _PossibleDeclaration(NamedTuple):
+    """Whether a stack may declare a child that has no known owner.
+
+    Attributes:
+        answer: Unknown if, for example, a stack that could declare the child cannot be read.
+        has_secret: Whether the declaration contains a secret, so that the child's values must be hidden.
+    """
+
+    answer: Answer
+    has_secret: bool = False
 
 
 def scan_children(
@@ -44,7 +102,7 @@ def scan_children(
         if collection.is_costly and children.read.omits_costly_reads:
             children.abridged.add(collection.name)
         elif collection.unless_reported not in reported and (collection.name,) not in skipped:
-            CollectionScan(collection, children, context).run()
+            _CollectionScan(collection, children, context).run()
 
     # A list such as a role's `Policies` can show the same edit as the additions do.
     duplicates = _find_duplicates(children, parent_type.children)
@@ -96,3 +154,237 @@ def _add_gaps(children: ScannedChildren, resource: ResourceResult) -> ResourceRe
     if resource.cause is NotComparedCause.REFUSED:
         cause = NotComparedCause.REFUSED
     return replace(resource, outcome=Outcome.NOT_COMPARED, cause=cause, reason=" ".join(reasons))
+
+
+class _CollectionScan:
+    """Lists one collection, and adds its additions, gaps and failure to `found`."""
+
+    def __init__(
+        self, collection: ChildCollection, found: ScannedChildren, context: ComparisonContext
+    ) -> None:
+        self._collection = collection
+        self._found = found
+        self._context = context
+        self._severities: dict[Severity, Severity] = {}  # Shared by thousands of children, to save memory.
+
+    def run(self) -> None:
+        """Compare the collection. A failed read or an unexpected response is recorded, not raised."""
+        collection = self._collection
+        found = self._found
+        if collection.skip_reason:
+            reason = collection.skip_reason(found.read.properties)
+            if reason:
+                self._add_unreturned_gap(reason)
+                return
+        try:
+            additions = self._iter_additions(self._list_unmatched())
+            found.additions.update({item.difference.path: item for item in additions})
+        except ReadError as error:
+            if collection.is_optional and error.is_permanent:
+                self._add_unreturned_gap(str(error))
+            else:
+                found.failures[collection.name] = str(error)
+        except (AttributeError, LookupError, TypeError, ValueError) as error:
+            summary = log_internal_error(
+                log, f"listing {collection.name} of {found.read.record.logical_id} failed", error
+            )
+            found.failures[collection.name] = (
+                f"unexpected response ({summary}); report a bug if this persists."
+            )
+
+    def _list_unmatched(self) -> _Unmatched:
+        collection = self._collection
+        listed = self._found.read.list_children(collection)
+        if count := self._found.read.skipped_count:
+            reason = f"the oldest {count:,} were not read, because each needs a request"
+            self._found.gaps.append(Gap(path=(collection.name, "oldest"), reason=reason))
+            self._found.abridged.add(collection.name)
+
+        # Try this stack first, so that other stacks are read only if a child is left.
+        in_this_stack = self._exclude_declared(self._exclude_implied(listed), self._context)
+        in_any_stack = self._exclude_declared(in_this_stack.children, DeclarationLookup(self._context))
+
+        unmatched_ids = set(map(id, in_any_stack.children))
+        self._found.declared[collection.name] = [
+            get_definition(collection, child) for child in listed if id(child) not in unmatched_ids
+        ]
+        return _Unmatched(in_any_stack.children, in_this_stack.other_owners | in_any_stack.other_owners)
+
+    def _exclude_implied(self, children: list[Child]) -> list[Child]:
+        is_side_effect = self._collection.is_side_effect
+        implied = [child for child in children if is_side_effect and is_side_effect(child, self._found.read)]
+        self._add_implied(implied, self._found.read.record)
+        return [child for child in children if child not in implied]
+
+    def _exclude_declared(self, children: list[Child], resources: SiblingLookup) -> _Unmatched:
+        """Match children with `resources`, and record those that turn out to be foreign or implied."""
+        unmatched = _Unmatched([], {})
+        if not children:
+            return unmatched  # Looking up other stacks reads the state bucket.
+        collection = self._collection
+        implying_types = {item.resource_type for item in collection.declared_by if item.is_side_effect}
+        matcher = ChildMatcher(collection, self._found.read.record, resources, self._found.read.region)
+
+        for child, owner in zip(children, matcher.find_declarations(children), strict=True):
+            if owner is None:
+                unmatched.children.append(child)
+            elif isinstance(owner, ForeignResource):
+                has_same_values = self._compare_with_owner(child, owner)
+                if has_same_values is None:
+                    continue  # The collection is reported as not compared.
+                if has_same_values.is_yes:
+                    self._found.foreign.append(self._build_foreign(child, owner))
+                else:
+                    unmatched.other_owners[collection.identify(child)] = _OtherOwner(owner, has_same_values)
+                    unmatched.children.append(child)
+            elif owner.resource_type in implying_types:
+                self._add_implied([child], owner)
+        return unmatched
+
+    def _compare_with_owner(self, child: Child, owner: ForeignResource) -> Answer | None:
+        """Return whether a child has the values that its owner declares, or None if they cannot be read."""
+        described: Child | None = child
+        if any(declaration.values for declaration in self._collection.declared_by):
+            described = self._describe(child)
+        if described is None:
+            return None
+        return check_child(self._collection, described, owner, self._context)
+
+    def _iter_additions(self, unmatched: _Unmatched) -> Iterator[Addition]:
+        collection = self._collection
+        count = len(unmatched.children)
+        if collection.describe and count > _MAX_DESCRIBED:
+            self._add_unreturned_gap(f"the details of only {_MAX_DESCRIBED} of {count:,} additions were read")
+        entries = list(self._found.assign_paths(collection, unmatched.children))
+        children = [child for _, child in entries]
+        declarations = _find_possible_declarations(collection, children, self._found.read, self._context)
+
+        for index, (path, child) in enumerate(entries):
+            described = None
+            if not collection.describe or index < _MAX_DESCRIBED:
+                described = self._describe(child)
+            addition = self._build_addition(path, child, described, declarations[index])
+            if owner := unmatched.other_owners.get(collection.identify(child)):
+                addition = _assign_owner(addition, owner)
+            yield addition
+
+    def _build_addition(
+        self,
+        path: Path,
+        child: Child,
+        described: Child | None,
+        declaration: _PossibleDeclaration,
+    ) -> Addition:
+        """Describe an undeclared child. `described` also has its details, or is None if they are unread."""
+        difference = Difference(
+            path=path,
+            live=get_definition(self._collection, described or child),
+            kind=Kind.ADDITION,
+            severity=self._classify(described or child),
+            is_foreign=declaration.answer,
+            hides_values=declaration.has_secret,
+        )
+        listed = difference.live
+        if self._collection.describe:
+            listed = get_definition(self._collection, child)
+        return Addition(
+            collection=self._collection,
+            difference=difference,
+            child=described,
+            listed=listed,
+            lacks_details=described is None and self._collection.name in self._found.failures,
+        )
+
+    def _build_foreign(self, child: Child, owner: ForeignResource) -> Difference:
+        ((path, _),) = self._found.assign_paths(self._collection, [child])
+        declarer = f"{owner.logical_id} of stack {format_stack_name(owner.stack)}"
+        return Difference(
+            path=path,
+            live=get_definition(self._collection, child),
+            kind=Kind.ADDITION,
+            severity=self._classify(child),
+            suppression=Suppression(kind=SuppressionKind.OTHER_STACK, by=declarer),
+            hides_values=has_masked(owner.properties),
+        )
+
+    def _add_implied(self, children: list[Child], owner: ResourceState) -> None:
+        reason = f"AWS creates it for {owner.logical_id}, whose template does not describe it"
+        for path, _ in self._found.assign_paths(self._collection, children):
+            self._found.gaps.append(Gap(path=path, reason=reason))
+
+    def _add_unreturned_gap(self, reason: str) -> None:
+        self._found.gaps.append(Gap(path=(self._collection.name,), cause=GapCause.UNRETURNED, reason=reason))
+
+    def _describe(self, child: Child) -> Child | None:
+        """Return the child with its details, or record the failure and return None."""
+        try:
+            if not self._collection.describe:
+                return child
+            return {**child, **self._collection.describe(child, self._found.read)}
+        except ReadError as error:
+            self._found.failures[self._collection.name] = str(error)
+            return None
+
+    def _classify(self, child: Child) -> Severity:
+        # Imported lazily because most scans find no addition.
+        from driftwarden.compare.severity.additions import classify_addition
+
+        severity = classify_addition(self._collection, child)
+        return self._severities.setdefault(severity, severity)
+
+
+def _assign_owner(addition: Addition, owner: _OtherOwner) -> Addition:
+    """Name the other stack. Also drop `child`, because a revert must not remove what a stack declares."""
+    difference = replace(
+        addition.difference,
+        is_foreign=owner.has_same_values,
+        owner_stack=format_stack_name(owner.resource.stack),
+        hides_values=has_masked(owner.resource.properties),
+    )
+    return replace(addition, difference=difference, child=None)
+
+
+def _find_possible_declarations(
+    collection: ChildCollection, children: Sequence[Child], read: ChildReadContext, context: ComparisonContext
+) -> list[_PossibleDeclaration]:
+    """Check the stacks that are unreadable, and the resources that are hidden, failed or unfinished."""
+    if not children:
+        return []
+    types = [declaration.resource_type for declaration in collection.declared_by]
+    if collection.created_by:
+        others = list(iter_declarations(context, *types, SDK_CALL_TYPE))
+    else:
+        others = list(iter_declarations(context, *types))
+
+    # An unread stack, or a resource that is being removed, may explain any child.
+    removed = [other.is_deployed for other in others if is_being_removed(other)]
+    common_answer = combine_any([*removed, context.other_stacks.check_unread(*types)])
+    found = [_PossibleDeclaration(common_answer) for _ in children]
+
+    # The other resources explain only the children that they may match.
+    for is_deployed in dict.fromkeys(other.is_deployed for other in others):
+        matcher = ChildMatcher(collection, read.record, DeclarationLookup(context, is_deployed), read.region)
+        for index, match in _match_children(matcher, children, is_deployed).items():
+            earlier = found[index]
+            answer = combine_any([earlier.answer, match.answer])
+            found[index] = _PossibleDeclaration(answer, earlier.has_secret or match.has_secret)
+    return found
+
+
+def _match_children(
+    matcher: ChildMatcher, children: Sequence[Child], is_deployed: Answer
+) -> dict[int, _PossibleDeclaration]:
+    """Return the possible matches with the resources that have one value of `is_deployed`, by child index."""
+    answer = HIDDEN_DECLARATION
+    owners = {}
+    if is_deployed.is_unknown:
+        answer = is_deployed
+        owners = dict(enumerate(matcher.find_declarations(children)))
+
+    matches = {}
+    for index, is_uncertain in enumerate(find_uncertain_children(matcher, children)):
+        if owner := owners.get(index):
+            matches[index] = _PossibleDeclaration(answer, has_secret=has_masked(owner.properties))
+        elif is_uncertain:
+            matches[index] = _PossibleDeclaration(answer)
+    return matches

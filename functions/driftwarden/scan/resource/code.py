@@ -3,6 +3,8 @@
 A `CodeCheck` has the live `CodeSha256` and the expected one. For an S3 asset, the expected hash is that of
 the object. Inline code has no predictable hash, so the live package is downloaded, and its hash becomes the
 expected one if its files match. A stored check is reused until the template's `Code` changes.
+
+If the code was not compared, a gap says why, and what the user can do.
 """
 
 from __future__ import annotations
@@ -18,17 +20,20 @@ from typing import Any, Final
 from botocore.exceptions import BotoCoreError, ClientError
 from urllib3.exceptions import HTTPError
 
+from driftwarden.aws.denials import format_config_advice
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.compare.coverage import WRITE_ONLY_REASON
 from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.findings import Gap, Source
-from driftwarden.core.model import StateOrigin
+from driftwarden.core.model import ResourceState, StateOrigin
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, match_inline_code
-from driftwarden.scan.resource.code_gaps import CODE_PATH, build_gap, replace_gaps
+from driftwarden.scan.read.definitions import is_missing_object
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner, get_deploy_time
 from driftwarden.secrets.declaration_hashes import hash_declaration
@@ -44,6 +49,12 @@ _MAX_SECONDS: Final = 120
 """No download starts after this time. The next scan checks the remaining functions."""
 _DEPLOYMENT_MARGIN: Final = timedelta(minutes=10)
 """How long the rest of a deployment, such as a custom resource, may go on to update a function."""
+
+_CODE_PATH: Final = ("Code",)
+_LOCATION: Final = frozenset({"S3Bucket", "S3Key", "S3ObjectVersion", "ZipFile"})
+_MODIFIED_REASON: Final = (
+    "the function changed between its deploy and its first snapshot, so deploy its code again, or "
+)
 
 
 def verify_code(
@@ -65,7 +76,7 @@ def verify_code(
 
     def verify(result: ResourceScanResult) -> ResourceScanResult:
         record = result.record
-        check = CodeCheck(declaration=hash_declaration(record, CODE_PATH))
+        check = CodeCheck(declaration=hash_declaration(record, _CODE_PATH))
         stored = earlier.get(record.logical_id)
         if stored and stored.declaration == check.declaration:
             check = stored
@@ -74,8 +85,8 @@ def verify_code(
         except (BotoCoreError, ClientError, ValueUnavailable, HTTPError) as error:
             if check is not stored and _is_modified(result, scanner.state.origin):
                 check = check.model_copy(update={"was_modified": True})
-            gap = build_gap(error, record, check, is_watched=record.logical_id in watched)
-            return replace_gaps(replace(result, code_check=check), [gap])
+            gap = _build_gap(error, record, check, is_watched=record.logical_id in watched)
+            return _replace_gaps(replace(result, code_check=check), [gap])
 
     pending = [result for result in results if scanner.policy.strict and _needs_check(result)]
     with ThreadPoolExecutor(_MAX_WORKERS) as pool:
@@ -120,7 +131,7 @@ def _update_check(
     if is_known or (check.expected_hash and "ZipFile" not in code):
         return check.model_copy(update={"live_hash": live})
 
-    if has_unknown(code) or "{{resolve:" in str(code) or overlaps(CODE_PATH, record.no_echo_leaves):
+    if has_unknown(code) or "{{resolve:" in str(code) or overlaps(_CODE_PATH, record.no_echo_leaves):
         raise ValueUnavailable("its declaration contains a reference or an unknown value")
     if time.monotonic() > deadline:
         raise ValueUnavailable("the time for downloads ran out", fixable=True)
@@ -169,9 +180,51 @@ def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceSca
             )
         )
 
-    skipped = [Gap(path=(*CODE_PATH, name), reason=_SKIPPED_REASON) for name in check.skipped_files or ()]
-    result = replace(replace_gaps(result, skipped), differences=tuple(differences), code_check=check)
+    skipped = [Gap(path=(*_CODE_PATH, name), reason=_SKIPPED_REASON) for name in check.skipped_files or ()]
+    result = replace(_replace_gaps(result, skipped), differences=tuple(differences), code_check=check)
 
-    others = (item for item in result.decisions if not overlaps(item.path, (CODE_PATH, path)))
-    checked = (PathDecision(item, Verdict.EXPLAINED, _RULE) for item in (CODE_PATH, path))
+    others = (item for item in result.decisions if not overlaps(item.path, (_CODE_PATH, path)))
+    checked = (PathDecision(item, Verdict.EXPLAINED, _RULE) for item in (_CODE_PATH, path))
     return replace(result, decisions=(*others, *checked))
+
+
+def _replace_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceScanResult:
+    """Lambda does not return the location of the code, so it is a gap until the code was checked."""
+    others = [gap for gap in result.resource.gaps if gap.fixable or gap.path[:1] != _CODE_PATH]
+    unchecked = sorted(result.record.properties["Code"].keys() - _LOCATION)
+    others += (Gap(path=(*_CODE_PATH, name), reason=WRITE_ONLY_REASON) for name in unchecked)
+    return replace(result, resource=replace(result.resource, gaps=(*others, *gaps)))
+
+
+def _build_gap(error: Exception, record: ResourceState, check: CodeCheck, *, is_watched: bool) -> Gap:
+    """No setting can open a vendor's bucket, so a denial is accepted if a snapshot watches the code."""
+    reason = f"compared only with the snapshot of an earlier scan, if any, because {_describe_gap(error)}"
+    if not _is_denied_asset(error):
+        return Gap(path=_CODE_PATH, reason=reason, fixable=_can_retry(error))
+    bucket = record.properties["Code"]["S3Bucket"]
+    advice = f"allow s3:GetObject on {bucket}; {format_config_advice('asset_buckets', [bucket])}"
+    if is_watched and check.was_modified:
+        advice = _MODIFIED_REASON + advice
+    return Gap(path=_CODE_PATH, reason=f"{reason}; {advice}", fixable=check.was_modified or not is_watched)
+
+
+def _is_denied_asset(error: Exception) -> bool:
+    is_download = isinstance(error, ClientError) and error.operation_name == "GetObject"
+    return is_download and get_error_code(error) in ACCESS_DENIED_CODES and not is_missing_object(error)
+
+
+def _can_retry(error: Exception) -> bool:
+    """Return whether a request failed, rather than showing that the code cannot be compared."""
+    if isinstance(error, ValueUnavailable):
+        return error.fixable
+    return not (is_missing_object(error) or get_error_code(error) == "InvalidObjectState")
+
+
+def _describe_gap(error: Exception) -> str:
+    if isinstance(error, ValueUnavailable):
+        return str(error)
+    if not isinstance(error, ClientError):
+        return f"a download failed ({type(error).__name__})"
+    if is_missing_object(error):
+        return f"the asset no longer exists ({get_error_code(error)})"
+    return f"{error.operation_name} failed with {get_error_code(error)}"

@@ -1,6 +1,9 @@
 """Scan one resource: resolve its baseline, read it and compare.
 
 Resolving the baseline replaces references, such as `{{resolve:ssm:...}}`, with their values.
+
+The result has a gap for each value that could not be compared. A gap is fixable if, for example, a permission
+would make the value readable.
 """
 
 from __future__ import annotations
@@ -12,12 +15,12 @@ from functools import partial
 from typing import NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.coverage import find_gaps
+from driftwarden.compare.coverage import find_gaps, is_editable
 from driftwarden.compare.explain import PathDecision
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.findings import DriftPolicy, Gap, Kind, Source
+from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, ResourceResult, Source
 from driftwarden.core.model import (
     DeletedResource,
     LiveResource,
@@ -47,7 +50,6 @@ from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
 from driftwarden.scan.read.unread_fields import drop_unread_fields
 from driftwarden.scan.resource.additions import ScannedChildren
 from driftwarden.scan.resource.children import scan_children
-from driftwarden.scan.resource.coverage import describe_failed_read, merge_gaps, summarize_coverage
 from driftwarden.scan.resource.current_outputs import UNCERTAIN_LOCATION, confirm_outputs
 from driftwarden.scan.resource.expansion import expand_record
 from driftwarden.scan.resource.expected import ExpectedState, ExpectedStateBuilder
@@ -62,6 +64,7 @@ from driftwarden.scan.resource.result import (
 from driftwarden.scan.resource.rotation import rate_rotated_copies
 from driftwarden.scan.resource.schedules import find_added_schedules
 from driftwarden.scan.resource.watched import WatchedValues
+from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
 from driftwarden.secrets import ReferenceResolver, ResolvedBaseline, register_live_secrets, resolve_baseline
 from driftwarden.secrets.moved import mask_moved_secrets
 from driftwarden.secrets.required_reads import NOT_READ_YET
@@ -138,7 +141,7 @@ class ResourceScanner:
             expanded, gaps = self.expand(record)
             result = self._scan(expanded, prefetched)
             if gaps and result.live is not None:
-                result = merge_gaps(result, gaps)
+                result = _merge_gaps(result, gaps)
             result = self._scan_children(result, batched=prefetched is not None)
         except Exception as error:
             result = describe_internal_error(record, error)
@@ -224,7 +227,7 @@ class ResourceScanner:
             case UnsupportedResource(reason):
                 return build_uncompared_result(record, Outcome.NOT_SUPPORTED, reason)
             case ReadFailure() as failure:
-                return describe_failed_read(record, failure)
+                return _describe_failed_read(record, failure)
 
     def _compare_copies(
         self,
@@ -283,7 +286,7 @@ class ResourceScanner:
             differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
         result = ResourceScanResult(
             record=expected.record,
-            resource=summarize_coverage(record, expected.baseline, compared.live, read_context, unread),
+            resource=_summarize_coverage(record, expected.baseline, compared.live, read_context, unread),
             differences=tuple(differences),
             resolved_baseline=mask_moved_secrets(expected.baseline, record.resource_type, compared.live),
             secret_values=secret_values,
@@ -319,3 +322,62 @@ def get_deploy_time(record: ResourceState, origin: StateOrigin) -> datetime | No
     if origin.last_modified:
         return datetime.fromisoformat(origin.last_modified)
     return None
+
+
+def _merge_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceScanResult:
+    """Add gaps to a result. Of two gaps at one path, keep the fixable one."""
+    fixable_last = sorted((*result.resource.gaps, *gaps), key=lambda gap: gap.fixable)
+    by_path = {gap.path: gap for gap in fixable_last}
+    return replace(result, resource=replace(result.resource, gaps=tuple(by_path.values())))
+
+
+def _summarize_coverage(
+    record: ResourceState,
+    resolved: ResolvedBaseline,
+    live: Properties,
+    read_context: ReadContext,
+    unread: Sequence[Gap],
+) -> ResourceResult:
+    """Return a resource's gaps, and its outcome before the differences are evaluated."""
+    denied = list_denied_gaps(live, read_context)
+    rejected = [
+        Gap(path=(name,), reason=str(error))
+        for name, error in sorted(read_context.optional_failures.items())
+        if error.is_permanent
+    ]
+    masked = [
+        Gap(path=path, cause=GapCause.MASKED)
+        for path in resolved.masked
+        if is_editable(record.resource_type, path)
+    ]
+
+    cause = resolved.cause
+    if denied:
+        cause = NotComparedCause.REFUSED
+    outcome = Outcome.CLEAN
+    if cause is not None:
+        outcome = Outcome.NOT_COMPARED
+    reasons = [gap.reason for gap in denied]
+    if resolved.reason:
+        reasons.insert(0, resolved.reason)
+
+    return ResourceResult(
+        logical_id=record.logical_id,
+        resource_type=record.resource_type,
+        outcome=outcome,
+        cause=cause,
+        reason="; ".join(reasons),
+        references_unresolved=resolved.cause is not None,
+        withheld_paths=list_withheld_paths(live, read_context),
+        unknown_paths=resolved.list_unknown_paths(),
+        gaps=(*masked, *resolved.gaps, *denied, *rejected, *unread),
+    )
+
+
+def _describe_failed_read(record: ResourceState, failure: ReadFailure) -> ResourceScanResult:
+    """Return the result for a resource that could not be read."""
+    result = build_uncompared_result(record, NotComparedCause.READ_FAILED, failure.reason)
+    if is_withheld_read(failure, record.resource_type):
+        whole_resource = ()
+        return replace(result, resource=replace(result.resource, withheld_paths=(whole_resource,)))
+    return result

@@ -2,6 +2,8 @@
 
 The template of such a stack can differ from what is deployed. For example, an update without rollback leaves
 some resources with their new properties and others with their old ones. Only the stack's events show which.
+
+A `summary` is the resource's `StackResourceSummary`.
 """
 
 from __future__ import annotations
@@ -9,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from functools import cache
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateError
@@ -20,14 +22,11 @@ from driftwarden.secrets.declaration_hashes import hash_value
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.contents import StackContents
 from driftwarden.state.cloudformation.description import StackDescription, is_stable_status
-from driftwarden.state.cloudformation.failure_status import (
-    has_unfinished_write,
-    may_have_been_written,
-    remains_in_stack,
-    survived_deletion,
-)
 from driftwarden.state.cloudformation.loader import StackLoader
 from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, SECRET
+
+_UNDELETED: Final = frozenset({"DELETE_FAILED", "DELETE_SKIPPED"})
+"""DELETE_SKIPPED is the status of a resource that its `DeletionPolicy` retains."""
 
 
 class FailedStackLoader:
@@ -40,7 +39,7 @@ class FailedStackLoader:
         self._summaries = {
             name: summary
             for name, summary in contents.list_resources().items()
-            if remains_in_stack(summary, stack, is_in_template=name in in_template)
+            if _remains_in_stack(summary, stack, is_in_template=name in in_template)
         }
         # An update deletes resources last, so the stack can have some that its template lacks.
         not_in_template = set()
@@ -59,7 +58,7 @@ class FailedStackLoader:
             if logical_ids is not None and name not in logical_ids:
                 continue
             records[name] = self._load_record(self._loader, name)
-            if has_unfinished_write(summary):
+            if _has_unfinished_write(summary):
                 reason = f"{name} of stack {self._stack.name} is {summary['ResourceStatus']}."
                 records[name] = replace(records[name], is_deployed=Answer.unknown(reason))
         return self._loader.add_states_without_lookups(records)
@@ -72,7 +71,7 @@ class FailedStackLoader:
 
     def describe_operation(self) -> FailedOperation:
         """Return how far the operation got. Events are read only when a scan asks for the versions."""
-        reached = self._select(lambda summary: may_have_been_written(summary, self._stack))
+        reached = self._select(lambda summary: _may_have_been_written(summary, self._stack))
         uncertain = reached | self._without_properties
         if self._stack.status == "UPDATE_FAILED":
             # The stack has the new template, so even a resource that was not reached can differ from it.
@@ -103,7 +102,7 @@ class FailedStackLoader:
         if not is_stable_status(status):
             # The summary has the time of the failure. Its values can be from any earlier deploy.
             record = replace(record, resolved_at=self._stack.item["CreationTime"])
-        if survived_deletion(self._summaries[name]):
+        if _survived_deletion(self._summaries[name]):
             record = replace(record, deployed_at=self._stack.updated_at)
         return record
 
@@ -112,7 +111,7 @@ class FailedStackLoader:
         declared = {name: self._load_record(self._loader, name) for name in self._summaries}
         deployed = self.load_last_deployed(self._summaries)
         versions = [RecordedVersion(records=declared | deployed, recorded=frozenset(deployed))]
-        if interrupted := self._select(has_unfinished_write):
+        if interrupted := self._select(_has_unfinished_write):
             properties = self._read_event_properties(interrupted, self._contents.find_attempted_properties)
             loader = self._loader.with_properties(properties)
             attempted = {name: self._load_record(loader, name) for name in interrupted}
@@ -141,3 +140,37 @@ def _mark_secret(value: Any) -> Any:
     if isinstance(value, str) and CLOUDFORMATION_MASK in value:
         return SECRET
     return value
+
+
+def _remains_in_stack(summary: Item, stack: StackDescription, *, is_in_template: bool) -> bool:
+    """Return whether the resource may exist, and still belongs to the stack."""
+    status = summary["ResourceStatus"]
+    if not is_in_template:
+        # An update has released the resource, or a rollback has undone its import.
+        is_released = status.startswith("DELETE_") and stack.status != "DELETE_FAILED"
+        if is_released or status == "IMPORT_ROLLBACK_COMPLETE":
+            return False
+    if status == "DELETE_COMPLETE":
+        return False
+    return is_stable_status(status) or bool(summary.get("PhysicalResourceId"))
+
+
+def _survived_deletion(summary: Item) -> bool:
+    """Return whether the resource's deletion failed or was skipped."""
+    return summary["ResourceStatus"] in _UNDELETED
+
+
+def _has_unfinished_write(summary: Item) -> bool:
+    """Return whether a write to the resource failed or did not end. An import writes no properties."""
+    status: str = summary["ResourceStatus"]
+    return not (is_stable_status(status) or _survived_deletion(summary) or status.startswith("IMPORT_"))
+
+
+def _may_have_been_written(summary: Item, stack: StackDescription) -> bool:
+    """Return whether the failed operation updated the resource, or began to write it."""
+    if _has_unfinished_write(summary):
+        return True
+    if not stack.has_failed_update or summary["ResourceStatus"] == "CREATE_COMPLETE":
+        return False
+    started = stack.updated_at
+    return bool(summary.get("LastUpdatedTimestamp", started) >= started)

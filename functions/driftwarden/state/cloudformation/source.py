@@ -29,7 +29,6 @@ from driftwarden.state.cloudformation.api import QuotaWaiter, StackApi
 from driftwarden.state.cloudformation.catalog import AttributeReader, StackCatalog
 from driftwarden.state.cloudformation.description import StackDescription
 from driftwarden.state.cloudformation.failures import FailedStackLoader
-from driftwarden.state.cloudformation.lineage import find_deploying, find_failed
 from driftwarden.state.cloudformation.loader import StackLoader, create_loader
 from driftwarden.state.cloudformation.resources import get_construct_path
 from driftwarden.state.control import ControlStore
@@ -41,6 +40,14 @@ from driftwarden.state.source import StackSource
 _MAX_LOAD_ATTEMPTS: Final = 3
 _MAX_STABILIZATION: Final = timedelta(hours=1)
 """How long a deploy in express mode can explain that AWS is still changing a resource."""
+
+_WAITING: Final = frozenset(
+    {
+        "UPDATE_COMPLETE_CLEANUP_IN_PROGRESS",
+        "UPDATE_ROLLBACK_COMPLETE_CLEANUP_IN_PROGRESS",
+        "UPDATE_ROLLBACK_IN_PROGRESS",
+    }
+)
 
 
 class CloudFormationSource(StackSource):
@@ -203,7 +210,7 @@ class CloudFormationSource(StackSource):
             is_first_deployment=stack.updated_at == stack.item["CreationTime"],
             is_own=any(member.is_own for member in lineage),
         )
-        if failed := find_failed(lineage):
+        if failed := _find_failed(lineage):
             names = ref.lineage[::-1]  # `ref.lineage` runs the other way, from the stack up to the root.
             origin = replace(origin, failed_stack=names[lineage.index(failed)], failed_status=failed.status)
 
@@ -236,7 +243,7 @@ class CloudFormationSource(StackSource):
         catalog = self.get_catalog(ref.region)
         try:
             loader = create_loader(catalog, ref.name, lineage)
-            if find_failed(lineage):
+            if _find_failed(lineage):
                 failed = FailedStackLoader(loader, stack, catalog.get_contents(stack))
                 return failed.load_records(), failed.describe_operation()
             return loader.add_states_without_lookups(loader.resources.load_records()), None
@@ -255,6 +262,28 @@ def _warn_of_unrecorded(operation: FailedOperation | None) -> list[str]:
 
 
 def _describe_activity(lineage: Sequence[StackDescription]) -> str:
-    if stack := find_deploying(lineage):
+    if stack := _find_deploying(lineage):
         return f"{stack.name} is {stack.status}"
     return ""
+
+
+def _find_deploying(lineage: Sequence[StackDescription]) -> StackDescription | None:
+    """Return the outermost stack with a running operation, given the stacks from the root down.
+
+    If one nested stack fails, the others keep a status in `_WAITING` until the root is repaired
+    (CloudFormation user guide, "Troubleshooting CloudFormation"). Nothing runs in them.
+    """
+    is_below_failure = False
+    for stack in lineage:
+        if stack.is_deploying and not (is_below_failure and stack.status in _WAITING):
+            return stack
+        if stack.has_failed:
+            is_below_failure = True
+    return None
+
+
+def _find_failed(lineage: Sequence[StackDescription]) -> StackDescription | None:
+    """Return the outermost stack whose last operation failed, or None while an operation is running."""
+    if _find_deploying(lineage):
+        return None
+    return next((stack for stack in lineage if stack.has_failed), None)

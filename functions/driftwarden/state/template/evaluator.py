@@ -5,6 +5,8 @@ For example, `!Sub "${Bucket.Arn}/*"` gives a token followed by `/*` if the ARN 
 
 Tokens are text, so `+` combines them. `token + SECRET` is an unknown value that must be masked, and
 `token + OPTIONAL` is one that may be `AWS::NoValue`. `collapse` reduces a value to the tokens in it.
+
+A condition is True or False, or a token if it depends on an unknown value.
 """
 
 from __future__ import annotations
@@ -19,12 +21,11 @@ from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import format_unknown, has_unknown
 from driftwarden.state.template.budget import BudgetExceededError, SizeBudget
-from driftwarden.state.template.conditions import ConditionEvaluator
 from driftwarden.state.template.functions import PURE_FUNCTIONS, require_list, to_text
-from driftwarden.state.template.inputs import StackInputs
-from driftwarden.state.template.parameters import read_parameter
-from driftwarden.state.template.parser import Template
+from driftwarden.state.template.inputs import ALL_PARAMETERS, StackInputs
+from driftwarden.state.template.parser import Template, has_no_echo
 from driftwarden.state.template.unknowns import (
+    CLOUDFORMATION_MASK,
     OPTIONAL,
     SECRET,
     UnknownReasons,
@@ -40,6 +41,66 @@ UNKNOWN_ZONES: Final = format_unknown("GetAZs")
 
 _VARIABLE: Final = re.compile(r"\$\{(!|[^${}]*\})")
 """Matches `${Name}`, and the `${!` that stands for a literal `${`."""
+
+
+class ConditionEvaluator:
+    """Evaluates each condition at most once.
+
+    Args:
+        definitions: The template's `Conditions` section.
+        evaluate_value: Evaluates any other function, such as `Fn::Equals`.
+        reasons: Collects why conditions are unknown.
+    """
+
+    def __init__(
+        self, definitions: Mapping[str, Any], evaluate_value: Callable[[Any], Any], reasons: UnknownReasons
+    ) -> None:
+        self._definitions = definitions
+        self._evaluate_value = evaluate_value
+        self._reasons = reasons
+        self._results: dict[str, bool | str] = {}
+
+    def evaluate(self, name: str) -> bool | str:
+        """Return the value of a named condition, or a token if it is unknown."""
+        if name not in self._results:
+            label = f"condition {name}"
+            # A circular reference finds this entry, which ends the recursion.
+            self._results[name] = self._reasons.add(label, ValueUnavailable("it refers to itself"))
+            try:
+                result = self.evaluate_expression(self._definitions.get(name))
+            except RecursionError:
+                result = self._reasons.add(label, ValueUnavailable("its chain of references is too long"))
+            if isinstance(result, str):
+                result = self._reasons.add(label, self._reasons.explain(result))
+            self._results[name] = result
+        return self._results[name]
+
+    def evaluate_expression(self, expression: Any) -> bool | str:
+        """Return the value of an expression such as `Fn::And`, or a token if it is unknown."""
+        match expression:
+            case {"Condition": str(name)}:
+                return self.evaluate(name)
+            case {"Fn::Not": [operand]}:
+                result = self.evaluate_expression(operand)
+                if isinstance(result, str):
+                    return result
+                return not result
+            case {"Fn::And": list(operands)} | {"Fn::Or": list(operands)}:
+                # One True decides an `Or`, and one False an `And`, even if other operands are unknown.
+                decisive = "Fn::Or" in expression
+                results = list(map(self.evaluate_expression, operands))
+                if decisive in results:
+                    return decisive
+                if has_unknown(results):
+                    return collapse(results)
+                return not decisive
+
+        value = self._evaluate_value(expression)
+        if str(value).lower() in ("true", "false"):
+            return str(value).lower() == "true"
+        if has_unknown(value):
+            return collapse(value)
+        return self._reasons.add("a condition", ValueUnavailable("it is not a boolean"))
 
 
 def is_function(value: Any) -> bool:
@@ -85,7 +146,7 @@ class Evaluator:
         self.conditions = ConditionEvaluator(template.conditions, self.evaluate, self.reasons)
         self._budget = SizeBudget(template.size)
         self.parameters = {
-            name: read_parameter(name, declaration, inputs, self.reasons)
+            name: _read_parameter(name, declaration, inputs, self.reasons)
             for name, declaration in template.parameters.items()
         }
         self.parameters |= {**inputs.pseudo_parameters, "AWS::NoValue": ABSENT}
@@ -259,3 +320,25 @@ class Evaluator:
             return to_text(value).replace(OPTIONAL, "")
 
         return _VARIABLE.sub(replace, to_text(self._evaluate(text)))
+
+
+def _read_parameter(
+    name: str, declaration: Mapping[str, Any], inputs: StackInputs, reasons: UnknownReasons
+) -> Any:
+    """Return a parameter's text or list, or a placeholder if it is secret or unknown."""
+    kind = declaration["Type"]
+    values = inputs.parameters
+    if "SSM::Parameter::Value" in kind:
+        values = inputs.resolved_parameters
+
+    is_secret_of_parent = name in inputs.secret_parameters or ALL_PARAMETERS in inputs.secret_parameters
+    if has_no_echo(declaration) or is_secret_of_parent or values.get(name) == CLOUDFORMATION_MASK:
+        return SECRET
+    if name not in values:
+        return reasons.add(
+            f"parameter {name}", ValueUnavailable("CloudFormation did not return its deployed value")
+        )
+    is_list = "List<" in kind or "CommaDelimitedList" in kind
+    if is_list:
+        return [item.strip() for item in values[name].split(",")]
+    return values[name]

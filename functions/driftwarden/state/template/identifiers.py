@@ -2,14 +2,17 @@
 
 CloudFormation's physical id is not always enough to read a resource. For example, a Glue table is also
 identified by its database, so its type declares the `reader_id` pattern `{props.DatabaseName}|{id}`.
+
+Cloud Control reads by a primary identifier, such as `my-api|prod`. The physical id is often only one of its
+parts. The resource's properties supply the others.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from driftwarden.core.errors import ResourceMissing, ValueUnavailable
@@ -17,12 +20,13 @@ from driftwarden.core.model import ABSENT, ResourceState, UnknownValue
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration, list_recorded_id_forms
 from driftwarden.resources.schema import Shape, TypeSchema, get_schema
-from driftwarden.resources.spec.identity import LiveAttribute, classify_id
+from driftwarden.resources.spec.identity import LiveAttribute, Pattern, classify_id
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.state.template.evaluator import Evaluator
-from driftwarden.state.template.id_patterns import PatternFiller, get_nested
+from driftwarden.state.template.functions import to_text
 from driftwarden.state.template.inputs import Lookups
-from driftwarden.state.template.primary_identifier import build_identifier_pattern, find_identifier_part
+from driftwarden.state.template.unknowns import has_secret
 
 _PROPERTY_PLACEHOLDER: Final = re.compile(r"\{props\.(\w+)")
 IMMUTABLE_NAME: Final = re.compile(
@@ -30,6 +34,72 @@ IMMUTABLE_NAME: Final = re.compile(
     re.IGNORECASE,
 )
 """The read-only properties that identify a resource. Only these are read with Cloud Control."""
+
+_PLACEHOLDER: Final = re.compile(r"\{([\w.]+)(?:=([^{}]*))?\}")
+"""Matches `{path}` and `{path=default}`."""
+_PSEUDO_PARAMETERS: Final = {
+    "account": "AWS::AccountId",
+    "partition": "AWS::Partition",
+    "region": "AWS::Region",
+    "suffix": "AWS::URLSuffix",
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class _PatternFiller:
+    """Fills in patterns for one resource.
+
+    Attributes:
+        id: CloudFormation's physical id, for `{id}`.
+        get_property: Returns a top-level property or ABSENT, for `{props.Name}`.
+        get_attribute: Returns the result of `Fn::GetAtt`, for `{attrs.Name}`.
+        evaluator: Supplies pseudo parameters, such as `{region}`, and the reasons for unknown values.
+    """
+
+    id: str
+    get_property: Callable[[str], Any]
+    get_attribute: Callable[[str], Any]
+    evaluator: Evaluator
+
+    def fill(self, pattern: Pattern) -> str:
+        """Expand a pattern (see `resources/spec/identity.py`), or raise `ValueUnavailable`."""
+        if callable(pattern):
+            return pattern(self)
+        return _PLACEHOLDER.sub(self._fill_placeholder, pattern)
+
+    def _fill_placeholder(self, match: re.Match[str]) -> str:
+        path, default = match.groups()
+        value = self._get_placeholder_value(path)
+        if value is ABSENT and default is not None:
+            return default
+        if has_unknown(value) or has_secret(value):
+            raise self.evaluator.reasons.explain(value)
+        try:
+            if isinstance(value, list):
+                return ",".join(map(to_text, value))
+            return to_text(value)
+        except TypeError:
+            raise ValueUnavailable(f"the resource has no valid {path.removeprefix('props.')}") from None
+
+    def _get_placeholder_value(self, path: str) -> Any:
+        root, _, rest = path.partition(".")
+        if root == "id":
+            if rest:
+                return get_path(self.id.split("|"), rest)
+            return self.id
+        if root == "attrs":
+            return self.get_attribute(rest)
+        if root == "props":
+            name, _, nested_path = rest.partition(".")
+            return _get_nested(self.get_property(name), nested_path)
+        return self.evaluator.parameters[_PSEUDO_PARAMETERS[root]]
+
+
+def _get_nested(value: Any, path: str) -> Any:
+    """Return the value at a dotted path in a map. Any other value, such as ABSENT, is returned as it is."""
+    if isinstance(value, Mapping):
+        return get_path(value, path)
+    return value
 
 
 class ResourceIdentity:
@@ -65,7 +135,7 @@ class ResourceIdentity:
         self._evaluator = evaluator
         self._lookups = lookups
         self._live_attributes: dict[str, Any] = {}
-        self._patterns = PatternFiller(
+        self._patterns = _PatternFiller(
             id=self.id,
             get_property=self._use_identifying_property,
             get_attribute=self.get_attribute,
@@ -91,7 +161,7 @@ class ResourceIdentity:
             elif uses_service_api:
                 pattern = "{id}"
             else:
-                pattern = build_identifier_pattern(self.schema.identifier, self.id, self._is_declared)
+                pattern = _build_identifier_pattern(self.schema.identifier, self.id, self._is_declared)
             record = replace(record, physical_id=self._patterns.fill(pattern))
             if uses_service_api:
                 self._check_request_properties()
@@ -143,8 +213,10 @@ class ResourceIdentity:
 
         part_names = self.schema.identifier
         if name in part_names and not self._is_declared(name):
-            identifier = self._patterns.fill(build_identifier_pattern(part_names, self.id, self._is_declared))
-            if part := find_identifier_part(identifier, part_names, name):
+            identifier = self._patterns.fill(
+                _build_identifier_pattern(part_names, self.id, self._is_declared)
+            )
+            if part := _find_identifier_part(identifier, part_names, name):
                 return part
 
         path = tuple(name.split("."))
@@ -157,7 +229,7 @@ class ResourceIdentity:
 
     def _is_declared(self, path: str) -> bool:
         name, _, nested_path = path.partition(".")
-        return get_nested(self._get_property(name), nested_path) is not ABSENT
+        return _get_nested(self._get_property(name), nested_path) is not ABSENT
 
     def _use_identifying_property(self, name: str) -> Any:
         """Add a top-level property to `identifying_properties`, and return its value."""
@@ -212,3 +284,39 @@ def _get_field(element: Any, name: str) -> Any:
     if isinstance(element, Mapping):
         return element.get(name)
     return element  # It can be a token for the whole element.
+
+
+def _build_identifier_pattern(
+    part_names: Sequence[str], physical_id: str, is_declared: Callable[[str], bool]
+) -> str:
+    """Return a pattern such as `{props.RestApiId}|{id}`.
+
+    Raises:
+        ValueUnavailable: More than one part is not a declared property.
+    """
+    if len(part_names) <= len(physical_id.split("|")):
+        return "{id}"
+
+    parts = []
+    for name in part_names:
+        if is_declared(name):
+            parts.append("{props." + name + "}")
+        else:
+            parts.append("{id}")
+    if parts.count("{id}") > 1:
+        raise ValueUnavailable(f"Cloud Control needs {', '.join(part_names)}, which are not all declared")
+    return "|".join(parts)
+
+
+def _find_identifier_part(identifier: str, part_names: Sequence[str], name: str) -> str | None:
+    """Return the part `name` of a primary identifier, or None if it has the wrong form."""
+    parts = identifier.split("|", len(part_names) - 1)
+    part = parts[part_names.index(name)]
+    # Some older types report a name where the schema has an ARN, or the reverse.
+    if part.startswith("arn:"):
+        is_mismatch = name.endswith("Name")
+    else:
+        is_mismatch = name.lower().endswith("arn")
+    if is_mismatch:
+        return None
+    return part

@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.core.errors import LockHeld
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.apply import sending
+from driftwarden.remediation.apply import writer
 from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.plan.edit_planner import EditPlanner
 from driftwarden.remediation.text.plans import render_revert_plan
@@ -58,7 +58,7 @@ def test_remaining_values_are_redacted_with_secrets_learned_later(
         return result
 
     create_parameter(sandbox, "Copy", live=SECRET)
-    monkeypatch.setattr(sending, "apply_update", lambda _: None)
+    monkeypatch.setattr(writer, "apply_update", lambda _: None)
     monkeypatch.setattr(WriteVerifier, "verify", verify_then_learn_secret)
     (result,) = sandbox.revert()
     assert [change.live for change in result.remaining] == ["***"]

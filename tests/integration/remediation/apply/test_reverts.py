@@ -14,7 +14,7 @@ from botocore.exceptions import ClientError, ConnectionClosedError
 
 from driftwarden.core.errors import LockHeld, StateUnreadable
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.apply import sending
+from driftwarden.remediation.apply import writer
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.state import LockOperation
@@ -132,7 +132,7 @@ def test_write_that_sets_another_value_does_not_converge(
 ) -> None:
     (url,) = create_drifted_queues(sandbox, 1)
     monkeypatch.setattr(
-        sending,
+        writer,
         "apply_update",
         lambda _: sqs().set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "5"}),
     )

@@ -19,10 +19,10 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import LiveResource, Path, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.apply import replanning, sending
+from driftwarden.remediation.apply import replanning, writer
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent
-from driftwarden.remediation.write import merge
+from driftwarden.remediation.write import desired
 from driftwarden.remediation.write.dry_run import DryRun, DryRunner
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.registry import get_declaration, list_types
@@ -57,13 +57,13 @@ def cloud(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
         kept = {key: value for key, value in live[name].items() if key not in update.drifted}
         live[name] = kept | {key: value for key, value in update.desired.items() if key in update.drifted}
 
-    for module in (resource, sending):
+    for module in (resource, writer):
         monkeypatch.setattr(
             module, "run_read", lambda read: LiveResource(copy.deepcopy(live[read.record.logical_id]))
         )
     monkeypatch.setattr(jobs, "plan_batch_requests", lambda _: [])
     monkeypatch.setattr(resource, "find_parent_type", lambda _: None)
-    monkeypatch.setattr(sending, "apply_update", write)
+    monkeypatch.setattr(writer, "apply_update", write)
     monkeypatch.setattr(DryRunner, "run", lambda *_: DryRun())  # Random values make no valid request.
     return live
 
@@ -231,7 +231,7 @@ def test_cloud_control_revert_writes_exactly_the_selection(sandbox: Sandbox, clo
 def test_check_fails_without_the_scope_limit(
     sandbox: Sandbox, cloud: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(merge, "limit_to_paths", lambda _type, _live, merged, *_: merged)
+    monkeypatch.setattr(desired, "limit_to_paths", lambda _type, _live, merged, *_: merged)
     monkeypatch.setattr(replanning, "find_plan_mismatch", lambda *_: "")
     with pytest.raises(AssertionError, match="wrote unselected values"):
         check_random_revert(sandbox, cloud, "AWS::Lambda::Function", ["Environment"])

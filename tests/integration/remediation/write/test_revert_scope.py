@@ -10,10 +10,10 @@ import pytest
 
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.apply import sending
+from driftwarden.remediation.apply import writer
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.text.results import render_result
-from driftwarden.remediation.write import merge
+from driftwarden.remediation.write import desired
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.scan.settings import ScanSettings
@@ -88,7 +88,7 @@ def test_unselected_key_that_contains_a_secret_survives(sandbox: Sandbox) -> Non
 
 def test_update_that_exceeds_the_plan_is_refused(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
     create_drifted_function(sandbox)
-    monkeypatch.setattr(merge, "limit_to_paths", lambda *_: {"Environment": {"Variables": RECORDED}})
+    monkeypatch.setattr(desired, "limit_to_paths", lambda *_: {"Environment": {"Variables": RECORDED}})
     sandbox.clear_calls()
     (result,) = sandbox.create_reverter().revert(sandbox.plan(), only=ONLY_LOG)
     assert result.status is RevertStatus.FAILED
@@ -105,7 +105,7 @@ def test_side_effects_are_reported_without_secrets(sandbox: Sandbox, monkeypatch
         apply_update(update)
         configure(sandbox, Timeout=3, Description=SECRET)
 
-    monkeypatch.setattr(sending, "apply_update", write_with_side_effects)
+    monkeypatch.setattr(writer, "apply_update", write_with_side_effects)
     (result,) = sandbox.create_reverter().revert(sandbox.plan(), only=ONLY_LOG)
     assert result.status is RevertStatus.NOT_CONVERGED
     assert {change.path for change in result.remaining} == {("Timeout",), ("Description",)}

@@ -12,7 +12,7 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.core.errors import UpdateFailed, UpdateInProgress
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.apply.verification import WriteVerifier
-from driftwarden.remediation.plan.follow_ups import _MaskedLookup
+from driftwarden.remediation.plan.items import _MaskedLookup
 from driftwarden.remediation.write import update as update_module
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import get_declaration, list_types

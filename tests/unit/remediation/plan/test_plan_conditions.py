@@ -17,7 +17,7 @@ from driftwarden.core.redacted import PrintedPath
 from driftwarden.remediation.model.items import PlannedChange, PlannedRemoval, RemovalMethod
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanRisk, RemovableResource
 from driftwarden.remediation.plan.child_removal import plan_child_removal
-from driftwarden.remediation.plan.details import list_details
+from driftwarden.remediation.plan.items import list_details
 from driftwarden.remediation.plan.policy_copies import find_copy_refusal, select_copies
 from driftwarden.remediation.plan.removal import find_removal_blocker, find_standing_refusal
 from driftwarden.remediation.plan.removal_edits import RemovalEdit

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.write.patches import PatchOperation, build_patch_operations
+from driftwarden.remediation.write.operations import PatchOperation, build_patch_operations
 
 
 def make_replace(path: str, value: str) -> PatchOperation:

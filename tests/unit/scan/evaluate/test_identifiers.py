@@ -13,7 +13,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.resources.registry import list_types
-from driftwarden.scan.evaluate.identifiers import add_identifiers
+from driftwarden.scan.evaluate.evaluation import add_identifiers
 from driftwarden.secrets import Redactor
 
 REFERENCE = "{{resolve:secretsmanager:db}}"

@@ -4,32 +4,36 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import count
 from typing import Final
 
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.confirm import confirm_changes
-from driftwarden.cli.commands.drift.remaining import print_remaining_drift
-from driftwarden.cli.commands.drift.selected_paths import list_missed_paths
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
-from driftwarden.core.model import StackRef
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import ResourceResult, StackReport
+from driftwarden.core.formatting.paths import format_path, matches_path
+from driftwarden.core.model import Outcome, Path, StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.remediation.text.names import format_stack, summarize_names
 from driftwarden.remediation.text.plans import list_removed, render_revert_plan
 from driftwarden.remediation.text.results import (
     render_follow_ups,
     render_not_compared,
+    render_remaining_drift,
     render_result,
     render_summary,
 )
-from driftwarden.scan.stack import StackScanDetails
+from driftwarden.scan.stack import StackScanDetails, scan_stacks
 
 PARTIAL: Final = 2
 """Exit code of a revert that failed for, or refused, some resources."""
@@ -74,12 +78,12 @@ def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackS
             return PARTIAL
         return SUCCESS
 
-    print_remaining_drift(session, scanned, results)
+    _print_remaining_drift(session, scanned, results)
     kept_count = _count_kept_values(plan, with_removals=options.remove_undeclared)
     summary = render_summary(results, plan.refused, kept_count)
     session.out.print_lines([*render_follow_ups(results), summary])
 
-    missed = list_missed_paths(scanned.report, settings.only, jobs)
+    missed = _list_missed_paths(scanned.report, settings.only, jobs)
     _warn_of_missed_paths(session, missed)
     if missed or kept_count or _has_failures(plan, results):
         return PARTIAL
@@ -88,8 +92,8 @@ def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackS
 
 def report_nothing_to_revert(session: CommandSession, scanned: StackScanDetails) -> int:
     """Print the open findings of a stack that needs no revert, and return the exit code."""
-    print_remaining_drift(session, scanned, results=[])
-    missed = list_missed_paths(scanned.report, scanned.settings.only, jobs=[])
+    _print_remaining_drift(session, scanned, results=[])
+    missed = _list_missed_paths(scanned.report, scanned.settings.only, jobs=[])
     _warn_of_missed_paths(session, missed)
     if missed:
         return PARTIAL
@@ -161,3 +165,60 @@ def _format_revert_prompt(
     if step_count:
         return f"{revert_text}, and {removal_text}?"
     return f"{removal_text} from {stack_label}?"
+
+
+def _print_remaining_drift(
+    session: CommandSession, scanned: StackScanDetails, results: Sequence[RevertResult]
+) -> None:
+    """Rescan the resources that were updated or only partly selected, and print all open findings."""
+    findings = scanned.report.findings
+    settings = scanned.settings
+    updated = {result.logical_id for result in results}
+    partly_selected = {name for name, paths in settings.only.paths.items() if paths}
+    stale = updated | partly_selected
+    if stale:
+        settings = replace(settings, only=ResourceSelector(paths=dict.fromkeys(stale, ())))
+        (report,) = scan_stacks(
+            [scanned.scanner.state], session.clients, settings=settings, redactor=session.redactor
+        )
+        findings = (*(finding for finding in findings if finding.logical_id not in stale), *report.findings)
+        if any(map(is_incomplete, report.resources)):
+            session.out.print_lines(render_not_compared(report))
+
+    # AWS accepted these reverts, and may still apply them.
+    pending = set()
+    for result in results:
+        if result.status is RevertStatus.UNCONFIRMED:
+            pending |= {(result.logical_id, finding.path) for finding in result.remaining}
+    remaining = [finding for finding in findings if (finding.logical_id, finding.path) not in pending]
+    session.out.print_lines(render_remaining_drift(remaining))
+
+
+def _list_missed_paths(report: StackReport, only: ResourceSelector, jobs: Sequence[RevertJob]) -> list[str]:
+    """Return each selected `LogicalId:Path` that may have a finding which no job reverts."""
+    missed = []
+    for resource in report.resources:
+        for path in only.paths.get(resource.logical_id, ()):
+            if _may_still_differ(report, resource, path, jobs):
+                missed.append(f"{resource.logical_id}:{format_path(path)}")
+    return missed
+
+
+def _may_still_differ(
+    report: StackReport, resource: ResourceResult, path: Path, jobs: Sequence[RevertJob]
+) -> bool:
+    """Return whether a selected path may have a finding that no job reverts."""
+    drifted = [finding.path for finding in report.findings if finding.logical_id == resource.logical_id]
+    in_same_property = [found for found in drifted if matches_path(path[:1], found)]
+    selected = {found for found in in_same_property if matches_path(path, found)}
+    if selected:
+        reverted: set[Path] = set()
+        for job in jobs:
+            if job.logical_id == resource.logical_id:
+                reverted.update(job.paths)
+        return not selected.issubset(reverted)
+
+    if in_same_property:
+        return True  # The rest of the path may be mistyped.
+    was_compared = not resource.cause and resource.outcome in (Outcome.CLEAN, Outcome.DRIFTED)
+    return not was_compared

@@ -5,24 +5,27 @@ from __future__ import annotations
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from functools import cached_property
 
 from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.batches import SourceStacks
 from driftwarden.cli.commands.drift.detect import scan_and_report
-from driftwarden.cli.commands.drift.settings import SettingsBuilder
 from driftwarden.cli.help import format_current_command
 from driftwarden.cli.lookup.coverage import SOURCE_NAMES
+from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.selectors import parse_selectors
 from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
 from driftwarden.cli.lookup.states import build_unreadable_report
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.finding_ids import is_finding_id
-from driftwarden.core.findings import StackReport
+from driftwarden.core.findings import StackReport, UndeclaredMode
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.scan.settings import ScanSettings
 
 
 def run_drift(options: DriftOptions) -> int:
@@ -52,7 +55,7 @@ def _select_and_run(session: CommandSession, options: DriftOptions) -> int:
     ids = [name for name in options.stacks if is_finding_id(name)]
     only = [*ids, *options.only]
 
-    settings_builder = SettingsBuilder(session, options)
+    settings_builder = _SettingsBuilder(session, options)
     search = StackSearch(session, [*names, *only])
     with ThreadPoolExecutor(1) as pool:
         # If the source is known, its ignore rules load while the stacks are listed.
@@ -124,3 +127,48 @@ def _report_unreadable_sources(session: CommandSession, search: StackSearch) -> 
         placeholder = StackRef(f"({SOURCE_NAMES[kind]} stacks)", region, kind)
         reports.append(build_unreadable_report(placeholder, reason, session))
     return reports
+
+
+class _SettingsBuilder:
+    """Builds the scan settings of each source. The deployment's snapshots are looked up at most once."""
+
+    def __init__(self, session: CommandSession, options: DriftOptions) -> None:
+        self._session = session
+        self._options = options
+
+    def build(self, source: CommandSession) -> ScanSettings:
+        """Return the settings for the stacks of one source.
+
+        A strict scan uses the scanners' snapshots, and counts undeclared values and template mismatches as
+        drift. CloudFormation stacks are always scanned that way, and cdkd stacks with `--strict`. Any other
+        scan needs the scanners' data only to accept or revert, or to find the author for an ignore rule with
+        `by`.
+        """
+        options = self._options
+        # The lenient default exists only to agree with `cdkd drift`.
+        strict = options.strict or source.store.kind is not SourceKind.CDKD
+        default_undeclared: UndeclaredMode = "drift" if strict else "report"
+        rules = load_ignore_rules(source)
+
+        settings = ScanSettings()
+        if strict or options.remediates:
+            settings = self._snapshot_settings
+        elif any(isinstance(rule, IgnoreRule) and rule.by for rule in rules):
+            settings = ScanSettings(find_author=self._snapshot_settings.find_author)
+        return replace(
+            settings,
+            undeclared=options.undeclared or default_undeclared,
+            # Accepting a mismatch changes neither AWS nor the result of `cdkd drift`, so it needs no flag.
+            strict=strict or options.accept,
+            follows_cdkd=not strict,
+            removes_additions=options.remove_undeclared,
+            omits_costly_reads=options.all_stacks and not options.remediates,
+            ignore=rules,
+        )
+
+    @cached_property
+    def _snapshot_settings(self) -> ScanSettings:
+        # Imported here, because a plain scan of a cdkd stack needs no deployment.
+        from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
+
+        return add_snapshots(self._session, ScanSettings(), find_reports_bucket(self._session))

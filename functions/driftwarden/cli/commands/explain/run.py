@@ -1,15 +1,18 @@
-"""The `explain` command: one resource's drift, author, history and next steps."""
+"""The `explain` command: one resource's drift, author, history and next steps.
+
+The author comes from the scanner's finding history if that has one, and otherwise from CloudTrail. With
+`--json`, the command prints the resource's live properties.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.cli.commands.explain import ExplainOptions
-from driftwarden.cli.commands.explain.authors import find_authors
 from driftwarden.cli.commands.explain.details import ResourceDetails
-from driftwarden.cli.commands.explain.live_values import print_live_properties
 from driftwarden.cli.commands.explain.stack import explain_stack
 from driftwarden.cli.commands.explain.text import format_explanation
 from driftwarden.cli.exit_codes import SUCCESS
@@ -25,16 +28,36 @@ from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, ReadError, UsageError
 from driftwarden.core.finding_ids import complete_id, is_finding_id
-from driftwarden.core.findings import StackReport
-from driftwarden.core.model import NotComparedCause, StackId, StackRef
+from driftwarden.core.findings import Finding, StackReport
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import (
+    DeletedResource,
+    LiveResource,
+    NotComparedCause,
+    ReadFailure,
+    StackId,
+    StackRef,
+    StackState,
+    UnsupportedResource,
+)
+from driftwarden.findings.edits import Author
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
+from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
 from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
+from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.decisions import explain_result
+from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_single_resource
+from driftwarden.secrets import LiveResolver, mask_value, register_live_secrets, resolve_baseline
+from driftwarden.secrets.moved import mask_moved_secrets
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 _REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket")
@@ -81,7 +104,7 @@ def _explain_resource(session: CommandSession, options: ExplainOptions) -> int:
             name = complete_id(name, logical_ids)
             logical_id = logical_ids[name]
         if options.as_json:
-            return print_live_properties(source, stack.ref, logical_id, settings)
+            return _print_live_properties(source, stack.ref, logical_id, settings)
         details = _scan(source, stack.ref, logical_id, settings, stored, bucket)
     except DriftwardenError as error:
         if options.as_json or not (stored.logical_id and stored.report):
@@ -150,7 +173,7 @@ def _scan(
         raise ReadError(resource.reason)
 
     events = open_event_history(bucket, session.clients)
-    authors = find_authors(session, state, scan.report.findings, events, stored.history)
+    authors = _find_authors(session, state, scan.report.findings, events, stored.history)
 
     physical_id = session.redactor.sanitize_text(mask_physical_id(record, state.records))
     return ResourceDetails(
@@ -193,3 +216,52 @@ def _build_commands(
         commands.with_origin(report.origin),
         options=(*state_options, *list_scan_arguments(_REPEATED_OPTIONS)),
     )
+
+
+def _find_authors(
+    session: CommandSession,
+    state: StackState,
+    findings: Sequence[Finding],
+    events: EventHistory,
+    history: FindingHistory | None,
+) -> dict[str, Author]:
+    """Return the author of each finding, by path. Requests are limited, so the most severe come first."""
+    finder = AuthorFinder(
+        state=state,
+        events=events,
+        history=history or FindingHistory(stack=state.ref.name, region=state.ref.region),
+        redact=session.redactor.sanitize_text,
+    )
+    return {format_path(finding.path): finder.find(finding) for finding in sort_findings(findings)}
+
+
+def _print_live_properties(
+    session: CommandSession, ref: StackRef, logical_id: str, settings: ScanSettings
+) -> int:
+    """Print the live properties of one resource as JSON, with secrets masked.
+
+    Returns:
+        Exit code 0.
+
+    Raises:
+        ReadError: The resource is deleted, unsupported or unreadable.
+    """
+    state = session.store.load(ref)
+    record = get_readable_resource(state, logical_id)
+    access = ReadAccess(region=state.ref.region, clients=session.clients, rate_limiter=RateLimiter())
+    resolver = LiveResolver(session.clients, session.redactor)
+    # The response or an error may contain any of the stack's secrets, which a scan collects.
+    scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
+    baseline = resolve_baseline(record, state, resolver)
+    match read_resource(record, access, state.records, baseline.template_values):
+        case LiveResource(properties):
+            register_live_secrets(properties, record, baseline)
+            baseline = mask_moved_secrets(baseline, record.resource_type, properties)
+            session.out.print_json(
+                {name: mask_value((name,), value, baseline, record) for name, value in properties.items()}
+            )
+            return SUCCESS
+        case DeletedResource():
+            raise ReadError(f"{logical_id} ({record.resource_type}) of {ref.name} does not exist in AWS.")
+        case UnsupportedResource(reason) | ReadFailure(reason=reason):
+            raise ReadError(f"{logical_id} of {ref.name} could not be read: {reason}")

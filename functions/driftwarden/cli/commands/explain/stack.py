@@ -4,17 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 from driftwarden.cli.commands.explain import ExplainOptions
-from driftwarden.cli.commands.explain.scan_times import describe_last_scan, describe_next_scan
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
 from driftwarden.core.errors import DeploymentNotFound, PublishError
 from driftwarden.core.formatting.lines import StyledLine
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.timestamps import format_age, format_timestamp, parse_timestamp
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
@@ -23,6 +22,7 @@ from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.store import load_supported_history
 from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.deployment import FleetScanTarget, ScanTarget
+from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.fleet.watched import WatchedStacks
 from driftwarden.notifications.reasons import explain_alerts
 from driftwarden.notifications.situation import Situation
@@ -88,9 +88,9 @@ def _explain(
     yield from _describe_watcher(watched, stack, target, history)
     if tool := find_managing_tool(stack.ref):
         yield StyledLine(f"{tool.note}.")
-    yield from describe_last_scan(history)
+    yield from _describe_last_scan(history)
     if target and target.interval_minutes and not history.destroyed_at:
-        yield describe_next_scan(watched, target, history)
+        yield _describe_next_scan(watched, target, history)
     # With --reports-bucket, the deployment is not looked up, so the scanner can be unknown.
     may_be_watched = target or not watched.deployment
     if history.updated_at and may_be_watched:
@@ -171,3 +171,53 @@ def _describe_gaps(watched: WatchedStacks, history: FindingHistory) -> Iterator[
     if more := last.gap_count - len(last.gaps):
         yield StyledLine(f"The report has {more:,} more that were not compared.", "warn")
     yield StyledLine(f"Report: {watched.reports.get_url(last.report_key)}", "dim")
+
+
+def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
+    """Yield the time of the last full scan, or why it failed, and that of any later partial scan."""
+    last = history.last_scan
+    now = format_timestamp(datetime.now(UTC))
+    if last and last.problem:  # A failed scan also sets `scanned_at`.
+        time = ""
+        if history.scanned_at == history.updated_at:
+            time = f" at {history.scanned_at}"
+        yield StyledLine(f"The last scan failed{time}. {last.problem}", "bad")
+        return
+    if history.scanned_at:
+        counts = ""
+        if last and last.resources:
+            counts = f" {last.checked:,} of {last.resources:,} resource(s) were compared fully."
+        yield StyledLine(
+            f"Last full scan: {history.scanned_at} ({format_age(history.scanned_at, now)} ago).{counts}"
+        )
+    else:
+        yield StyledLine("It has not been scanned fully yet, so nothing is known about drift.", "warn")
+    if history.updated_at > history.scanned_at:
+        yield StyledLine(f"Last scan of changed resources: {history.updated_at}.")
+
+
+def _describe_next_scan(watched: WatchedStacks, target: ScanTarget, history: FindingHistory) -> StyledLine:
+    """Say when the stack's scanner or fleet is due, or that it is overdue."""
+    label = "Next scan"
+    if history.last_scan and history.last_scan.problem:
+        since = history.updated_at
+    else:
+        since = history.scanned_at
+    note = ""
+
+    inventory = None
+    if isinstance(target, FleetScanTarget):
+        inventory = watched.inventories[target.name]
+    if inventory:
+        label = "Next run"
+        since = inventory.listed_at
+        if ScannerSettings(scan_interval_minutes=target.interval_minutes).is_frequent:
+            note = " It scans what was deployed or written to, and everything once a day."
+
+    if not since:
+        return StyledLine(f"{label}: within {target.interval_minutes:,} minutes.{note}")
+    due = parse_timestamp(since) + timedelta(minutes=target.interval_minutes)
+    if due < datetime.now(UTC):
+        doctor = watched.format_command("doctor")
+        return StyledLine(f"{label}: overdue since {format_timestamp(due)}. Run `{doctor}`.", "warn")
+    return StyledLine(f"{label}: by {format_timestamp(due)}.{note}")

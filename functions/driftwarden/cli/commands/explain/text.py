@@ -1,4 +1,4 @@
-"""Formats the output of `explain`."""
+"""Formats the output of `explain`, including the advice in its NEXT STEP section."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.cli.commands.explain.details import ResourceDetails
-from driftwarden.cli.commands.explain.next_steps import iter_next_steps
 from driftwarden.compare.explain import Verdict
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding, StackReport
@@ -16,14 +15,17 @@ from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.reports.display import format_resource, sort_findings, sort_suppressed
+from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.reports.text import format_finding, format_report
 from driftwarden.scan.decisions import ORIGIN_SOURCE
 from driftwarden.scan.explanation import Explanation
+from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
 _MAX_RULES: Final = 25
@@ -64,7 +66,7 @@ def _format_one_finding(whole: ResourceDetails, commands: StackCommands) -> Iter
     else:
         yield from _format_history(details)
 
-    steps = iter_next_steps(details, commands, findings)
+    steps = _iter_next_steps(details, commands, findings)
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps if not step.is_secondary))
     more = "the history, the report's link and ignore rules"
     if others := len(sort_findings(whole.report.findings)) - len(findings):
@@ -95,7 +97,7 @@ def _format_whole_resource(
         paths = ", ".join(dict.fromkeys(re.sub(r"\[\d+\]", "[*]", path) for path in unchecked))
         yield from _format_section("NOT CHECKED", [f"{paths} (--verbose gives the reasons)"], "dim")
 
-    steps = iter_next_steps(details, commands, findings)
+    steps = _iter_next_steps(details, commands, findings)
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps))
     rules = _format_rules(report.ref.name, [f for f in findings if f.path])
     for line in _format_section("IGNORE RULES", rules):
@@ -201,3 +203,52 @@ def _format_status(finding: TrackedFinding, history: FindingHistory) -> str:
     if finding.end_reason:
         text += f"; {finding.end_reason}"
     return escape_controls(text)
+
+
+def _iter_next_steps(
+    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
+) -> Iterator[NextStep]:
+    """Yield the ways to resolve the findings, and then the advice for a clean or uncompared resource."""
+    yield from commands.iter_remediation_steps(findings)
+    yield from _offer_keep(details, commands, findings)
+    if findings and not commands.ref.is_placeholder:
+        yield NextStep("Deploying the same template does not undo a change", is_secondary=True)
+    if findings and details.scanner:
+        yield NextStep("To confirm the result now", commands.format_stack_command("scan"), is_secondary=True)
+    for resource in details.report.resources:
+        if resource.cause is not None:
+            reason = resource.reason.rstrip(".") or "scan again"
+            yield NextStep(f"Not fully compared ({resource.cause.value}): {reason}")
+        if resource.outcome is Outcome.NOT_SUPPORTED:
+            yield NextStep("This resource type is not supported. Check it in the AWS console")
+        if resource.outcome is Outcome.CLEAN and not findings:
+            yield NextStep(_explain_clean_result(details))
+
+
+def _offer_keep(
+    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
+) -> Iterator[NextStep]:
+    """Offer `keep` for the first finding that is a property value. Alerts never offer it."""
+    # Only an acceptance has a time, `at`. An accepted value still belongs in the template.
+    accepted = [f for f in details.report.findings if f.suppression and f.suppression.at]
+    finding = next(filter(commands.can_keep, (*findings, *accepted)), None)
+    if finding is None:
+        return
+
+    is_cdkd = commands.ref.source is SourceKind.CDKD
+    if is_cdkd or any(item.construct_path for item in details.report.resources):
+        yield NextStep("To see what to set in the CDK app", commands.format_keep(finding))
+    else:
+        command = commands.format_keep(finding, "--template", "template.yaml")
+        yield NextStep("To write it into your template (prints a diff)", command)
+
+
+def _explain_clean_result(details: ResourceDetails) -> str:
+    """Return the advice for a clean resource, which may still have an open finding in the history."""
+    if details.history is None or not details.history.updated_at:
+        return f"{NOT_CHECKED} To check them, use the account, region and --deployment of the scanner"
+    if any(item.is_open for item in details.tracked):
+        return "The scanner's finding is still open, but this check did not see it. Confirm with a new scan"
+    if details.report.findings:
+        return "The differences above are suppressed. Review whether they are still intended"
+    return "No action is needed"

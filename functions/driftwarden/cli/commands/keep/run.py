@@ -7,32 +7,61 @@ has its own template, so each of its edits is refused with the command that keep
 
 from __future__ import annotations
 
+import shlex
 import shutil
 import stat
 import tempfile
-from dataclasses import replace
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
 from driftwarden.cli.commands.keep import KeepOptions
-from driftwarden.cli.commands.keep.nested_stacks import add_nested_stack, find_nested_file
 from driftwarden.cli.commands.keep.output import print_keep_report
-from driftwarden.cli.commands.keep.scan import scan_selected
 from driftwarden.cli.exit_codes import SUCCESS
+from driftwarden.cli.lookup.rule_file import load_ignore_rules
+from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
+from driftwarden.cli.lookup.selectors import apply_selector, parse_selectors, warn_unmatched_paths
 from driftwarden.cli.lookup.stacks import StackSearch
-from driftwarden.cli.session import CommandSession, create_session
-from driftwarden.core.errors import UsageError
+from driftwarden.cli.lookup.states import load_states
+from driftwarden.cli.options import list_scan_arguments
+from driftwarden.cli.session import CommandSession, create_session, warn_about_stack
+from driftwarden.core.errors import DriftwardenError, StateError, UsageError
+from driftwarden.core.exit_codes import is_fully_compared, is_incomplete
+from driftwarden.core.findings import ResourceResult, StackReport, SuppressionKind
+from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.text_files import encode_like, read_text
 from driftwarden.keep.advice import is_generated
 from driftwarden.keep.diff import format_diff
 from driftwarden.keep.no_echo import register_no_echo
-from driftwarden.keep.report import Status, advise_program, patch_template
+from driftwarden.keep.report import KeepReport, KeepResult, Status, advise_program, patch_template
 from driftwarden.keep.source_lines import read_source_lines
+from driftwarden.reports.display import format_resource
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails, scan_with_details
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import limit_recursion
 
 _REFUSED: Final = 2
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _ScannedStack:
+    """The scan of a whole stack.
+
+    Attributes:
+        only: The parsed `--only` options.
+        not_compared: The logical ids of the selected resources that were not fully compared.
+        nested_reports: The reports of its nested stacks, which are scanned only without `--only`.
+    """
+
+    details: StackScanDetails
+    only: ResourceSelector
+    not_compared: Sequence[str]
+    nested_reports: Sequence[StackReport]
 
 
 def run_keep(options: KeepOptions) -> int:
@@ -48,7 +77,7 @@ def run_keep(options: KeepOptions) -> int:
     search = StackSearch(session, [options.stack])
     ref = search.select_one(options.stack)
     session = search.open_session(ref.source)
-    scanned = scan_selected(session, ref, options.selectors)
+    scanned = _scan_selected(session, ref, options.selectors)
     is_from_app = is_generated(scanned.details.scanner.state)
 
     source_lines = {}
@@ -70,8 +99,8 @@ def run_keep(options: KeepOptions) -> int:
     for child in scanned.nested_reports:
         template = options.template
         if not is_from_app:
-            template = find_nested_file(file, ref, child.ref)
-        report = add_nested_stack(report, child, template)
+            template = _find_nested_file(file, ref, child.ref)
+        report = _add_nested_stack(report, child, template)
 
     is_written = options.write and bool(report.text)
     print_keep_report(session.out, report, diff, source_lines, is_written=is_written)
@@ -117,3 +146,109 @@ def _write_template(file: Path, before: str, after: str) -> None:
         patched.write_bytes(encode_like(after, file.read_bytes()))
         shutil.copymode(file, patched)
         patched.replace(file)
+
+
+def _scan_selected(session: CommandSession, ref: StackRef, selectors: Sequence[str]) -> _ScannedStack:
+    """Scan a stack, and print the warnings. `selectors` are the values of `--only`.
+
+    Raises:
+        StateError: A deploy is unfinished, or a failed read would look as if there were nothing to keep.
+        UsageError: `--only` selects no finding.
+    """
+    state = session.store.load(ref)
+    if not state.is_stable:
+        raise StateError(f"A deploy of {ref.name} is running or has failed. Let it finish, or repair it.")
+
+    settings = ScanSettings(strict=True, undeclared="drift", ignore=load_ignore_rules(session))
+    settings = add_snapshots(session, settings, find_reports_bucket(session))
+    only, _ = apply_selector(parse_selectors(session, ref, selectors, settings), [state])
+    nested = []
+    if not only:
+        nested = _load_nested_stacks(session, state.ref)
+    readable = [item for item in nested if isinstance(item, StackState)]
+    unreadable = [item for item in nested if isinstance(item, StackReport)]
+
+    details, *nested_scans = scan_with_details(
+        [state, *readable], session.clients, settings=settings, redactor=session.redactor
+    )
+    report = details.report
+    warn_about_stack(session, report.ref, report.warnings)
+    warn_unmatched_paths(session, only, [report])
+
+    not_compared = [
+        item for item in report.resources if only.includes(item.logical_id) and not is_fully_compared(item)
+    ]
+    _check_selection(session, report, only, not_compared)
+    return _ScannedStack(
+        details=details,
+        only=only,
+        not_compared=[resource.logical_id for resource in not_compared],
+        nested_reports=[item.report for item in nested_scans] + unreadable,
+    )
+
+
+def _check_selection(
+    session: CommandSession,
+    report: StackReport,
+    only: ResourceSelector,
+    not_compared: Sequence[ResourceResult],
+) -> None:
+    with_findings = {item.logical_id for item in report.findings if only.covers(item.logical_id, item.path)}
+    for resource in not_compared:
+        if only:
+            looks_clean = resource.logical_id not in with_findings
+        else:
+            looks_clean = not with_findings
+        if is_incomplete(resource) and looks_clean:
+            raise StateError(_explain_not_compared(resource))
+        if resource.cause or is_incomplete(resource):
+            session.out.warn(_explain_not_compared(resource))
+    if only and not with_findings:
+        raise UsageError("--only selects no finding. `driftwarden drift` lists them.")
+
+
+def _explain_not_compared(resource: ResourceResult) -> str:
+    reason = resource.reason or next((gap.reason for gap in resource.gaps if gap.fixable), "")
+    return f"{format_resource(resource)} was not fully compared: {reason}"
+
+
+def _load_nested_stacks(session: CommandSession, ref: StackRef) -> list[StackState | StackReport]:
+    """Return the state of each nested stack, or a report that says why it is unreadable."""
+    try:
+        return load_states(session, session.store.list_nested(ref), raise_errors=False)
+    except StateError as error:
+        session.out.warn(f"The nested stacks were not checked: {error}")
+        return []
+
+
+def _find_nested_file(file: Path, parent: StackRef, child: StackRef) -> Path:
+    """Follow the local paths that `aws cloudformation package` and SAM accept. Otherwise return `FILE`."""
+    # The name of a nested stack is `Parent~LogicalId~LogicalId`.
+    logical_ids = child.name.removeprefix(parent.name).split("~")[1:]
+    with suppress(DriftwardenError, LookupError, OSError, TypeError):
+        for name in logical_ids:
+            properties = dict(parse_template(read_text(file)).resources[name]["Properties"])
+            file = file.parent / (properties.get("TemplateURL") or properties["Location"])
+        if file.is_file():
+            return file
+    return Path("FILE")
+
+
+def _add_nested_stack(report: KeepReport, child: StackReport, template: Path | None) -> KeepReport:
+    """Name each edit of a nested stack with the command that keeps it."""
+    ref = child.ref
+    arguments = ["driftwarden", "keep", ref.name]
+    if template:
+        arguments += ["--template", str(template)]
+    arguments += ["--stack-region", ref.region, *list_scan_arguments()]
+    reason = f"It is in a nested stack, which has its own template. Run `{shlex.join(arguments)}`."
+    edits = [
+        KeepResult(finding=item, status=Status.REFUSED, reason=reason)
+        for item in child.findings
+        if not item.suppression or item.suppression.kind is SuppressionKind.ACCEPTANCE
+    ]
+    if all(map(is_fully_compared, child.resources)):
+        gaps = []
+    else:
+        gaps = [ref.name]
+    return replace(report, results=[*report.results, *edits], not_compared=[*report.not_compared, *gaps])

@@ -1,33 +1,39 @@
-"""The `scan` command: run deployed scanners and print the reports that they store."""
+"""The `scan` command: run deployed scanners and print the reports that they store.
+
+No stack is scanned twice. A listed stack is named in the configuration, and its scanner also scans its nested
+stacks. A discovered stack belongs to a fleet. For example, `scan Shop` starts one scan if Shop is listed. If
+Shop is discovered, it also starts one for the nested stack `Shop~Network`.
+"""
 
 from __future__ import annotations
 
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from datetime import datetime
+from fnmatch import fnmatchcase
 from functools import partial
 from itertools import chain
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.scan import ScanOptions
-from driftwarden.cli.commands.scan.targets import select_targets
 from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.exit_codes import FAILED
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.exit_codes import CLEAN, INCOMPLETE, combine_exit_codes
+from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.store import load_history
+from driftwarden.findings.store import load_history, load_supported_history
 from driftwarden.fleet.alert_state import locate_alert_state, parse_stack_paths
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, translate_aws_errors
 from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
@@ -40,7 +46,7 @@ from driftwarden.notifications.sinks.sns import (
 )
 from driftwarden.notifications.updates import has_due_topic_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import build_report_key
+from driftwarden.reports.storage.keys import HISTORIES, build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.reports.text import format_report
@@ -88,7 +94,7 @@ def run_scan(options: ScanOptions) -> int:
     results = []
     watched = WatchedStacks(deployment.reports, deployment)
     with ThreadPoolExecutor(_MAX_CONCURRENT_SCANS) as pool:
-        targets = select_targets(watched, queries)
+        targets = _select_targets(watched, queries)
         for result in chain.from_iterable(pool.map(partial(_run_target, deployment, watched), targets)):
             results.append(result)
             if not out.json:
@@ -231,3 +237,45 @@ def _format_result(deployment: Deployment, result: ScanResult) -> list[str]:
         key = build_report_key(report.stack_id, report.finished_at, report.scan_id)
         lines.append(f"Report: {deployment.reports.get_location(key).uri}")
     return lines
+
+
+def _select_targets(watched: WatchedStacks, queries: Sequence[StackQuery]) -> list[StackId | FleetScanTarget]:
+    """Return the fleets to run, and the stacks that neither these nor the scan of a parent covers."""
+    stacks = set[StackId]()
+    fleets = dict[str, FleetScanTarget]()
+    for query in queries:
+        named_fleets = _find_fleets(watched, query)
+        found = _find_stacks(watched, query)
+        if not (found or named_fleets):
+            raise watched.build_unknown_error(query)
+        if is_finding_id(query.name):
+            history = load_supported_history(watched.reports, found[0]).record
+            complete_id(query.name, history.findings_by_id)  # Raises UsageError for an unknown id.
+        stacks.update(found)
+        fleets.update(named_fleets)
+
+    def has_selected_parent(stack: StackId) -> bool:
+        return not stacks.isdisjoint(stack.with_ancestors[1:])
+
+    # A fleet scans each nested stack separately. The scanner of a listed stack scans them all.
+    stacks |= set(filter(has_selected_parent, watched.discovered))
+    covered = {stack for stack, fleet in watched.discovered.items() if fleet.name in fleets}
+    without_own_scanner = stacks.difference(watched.discovered, watched.listed)
+    covered.update(stack for stack in without_own_scanner if has_selected_parent(stack))
+    return [*sorted(stacks - covered), *fleets.values()]
+
+
+def _find_fleets(watched: WatchedStacks, query: StackQuery) -> dict[str, FleetScanTarget]:
+    # A run scans the whole fleet, so it cannot be limited to an account, a region or a source.
+    if query.account or query.regions or query.source:
+        return {}
+    return {name: fleet for name, fleet in watched.fleets.items() if fnmatchcase(name, query.name)}
+
+
+def _find_stacks(watched: WatchedStacks, query: StackQuery) -> list[StackId]:
+    # Only its history shows that a stack, such as `Shop~Network`, is nested in a listed one.
+    scanned = []
+    if is_finding_id(query.name) or "~" in query.name:
+        scanned = list(watched.reports.list_stacks(HISTORIES))
+    candidates = (*watched.listed, *watched.discovered, *scanned)
+    return query.select(stack for stack in candidates if watched.find_target(stack))

@@ -12,24 +12,25 @@ value, the first case that applies decides:
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.lossy_text import may_be_damaged
 from driftwarden.compare.rules import WILDCARD
 from driftwarden.compare.template import is_declared
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
-from driftwarden.core.property_paths import get_value
+from driftwarden.core.property_paths import get_value, is_within
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.remediation.write.cloud_control.write_only_paths import (
-    select_write_only_paths,
-)
-from driftwarden.resources.schema import SchemaPath, TypeSchema
+from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler
 from driftwarden.secrets.placeholders import find_new_placeholder
+
+_PASSWORD: Final = re.compile(r"Passwords?$")
 
 
 @dataclass(slots=True)
@@ -45,6 +46,13 @@ class ModelNotes:
     unknown: dict[str, str] = field(default_factory=dict)
 
 
+class _WriteOnlyPaths(NamedTuple):
+    """The write-only values that an update should send again, by whether AWS would accept them."""
+
+    sendable: list[SchemaPath]
+    unsendable: list[SchemaPath]
+
+
 class WriteOnlyRestorer:
     """Adds the declared write-only values of one resource to its model, unless that is unsafe."""
 
@@ -54,7 +62,7 @@ class WriteOnlyRestorer:
         self._declared = _mark_unknown(record.properties, template, is_lossy=record.has_lossy_text)
         self._optional = [tuple(path.split(".")) for path in handler.resent_if_known]
 
-        self._paths = select_write_only_paths(record, schema, handler)
+        self._paths = _select_write_only_paths(record, schema, handler)
 
     def restore(self, model: Model, current: Properties, notes: ModelNotes) -> None:
         """Change `model` in place. Values in `current`, which a service API returned, take precedence."""
@@ -196,3 +204,44 @@ def _count_equal_values(declared: Any, value: Any) -> int:
     if isinstance(declared, Mapping) and isinstance(value, Mapping):
         return sum(_count_equal_values(item, value.get(key, ABSENT)) for key, item in declared.items())
     return int(str(declared) == str(value))
+
+
+def _select_write_only_paths(
+    record: ResourceState, schema: TypeSchema, handler: UpdateHandler
+) -> _WriteOnlyPaths:
+    """Return the declared write-only paths, except those that must not be sent again."""
+    create_only = [path for path in schema.create_only if is_declared(record.properties, path)]
+    paths = _WriteOnlyPaths(sendable=[], unsendable=[])
+    for path in schema.write_only:
+        if not is_declared(record.properties, path) or _is_excluded(path, schema, handler):
+            continue
+        if is_within(path[:-1], schema.write_only):
+            continue  # A field of a write-only object is sent together with that object.
+
+        if any(is_within(inner, [path]) for inner in create_only):
+            paths.unsendable.append(path)  # AWS rejects any operation that adds a create-only value.
+        else:
+            paths.sendable.append(path)
+    return paths
+
+
+def _is_excluded(path: SchemaPath, schema: TypeSchema, handler: UpdateHandler) -> bool:
+    rules = get_type_rules(schema.name)
+    not_resent = [tuple(name.split(".")) for name in handler.not_resent]
+    if is_within(path, (*schema.create_only, *schema.conditional_create_only, *not_resent)):
+        return True
+
+    changes_at_run_time = path in {*rules.service_written, *rules.autoscaled_by, *rules.controlled_by}
+    is_returned_under_other_name = path[0] in rules.alternate_names
+    return changes_at_run_time or is_returned_under_other_name or _is_optional_password(path, schema.root)
+
+
+def _is_optional_password(path: SchemaPath, root: Shape) -> bool:
+    """Match a password that a service keeps if it is omitted. Sending it would undo a rotation."""
+    shape = root
+    for name in path:
+        if name == WILDCARD:
+            shape = shape.element
+        else:
+            shape = shape.get_field(name)
+    return bool(_PASSWORD.search(path[-1])) and not shape.required

@@ -1,11 +1,15 @@
-"""Auto Scaling groups."""
+"""Auto Scaling groups.
+
+Each of a group's tags also says whether new instances get it.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.services.autoscaling.children import GROUP_CHILDREN
 from driftwarden.resources.services.autoscaling.controllers import (
     accept_scheduled_size,
@@ -14,31 +18,19 @@ from driftwarden.resources.services.autoscaling.controllers import (
     find_managed_hooks,
     find_traffic_source_ids,
 )
-from driftwarden.resources.services.autoscaling.dependencies import (
-    GROUP_DEPENDENCIES,
-    drop_conflicting_fields,
-)
-from driftwarden.resources.services.autoscaling.tags import (
-    read_tags,
-    update_tags,
-)
-from driftwarden.resources.services.autoscaling.updates import (
-    ATTACHMENT_SUFFIXES,
-    check_not_scaled,
-    update_attachments,
-    update_metrics,
-)
 from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import map_items, non_empty, pick
+from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.dependencies import Dependency, follows, get_number, mutually_exclusive
 from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.iam_actions import INSTANCE_LAUNCH
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.warnings import (
@@ -55,6 +47,9 @@ _NOT_FOUND_CODES = ("ValidationError: AutoScalingGroup name not found",)
 
 _LOAD_BALANCERS = frozenset({"elb", "elbv2"})
 """Traffic sources that also show under LoadBalancerNames and TargetGroupARNs."""
+
+_TEMPLATES: Final = ("LaunchTemplate", "MixedInstancesPolicy")
+_EVIDENCE: Final = "UpdateAutoScalingGroup reference"
 
 
 def _split_subnets(text: str) -> list[str]:
@@ -108,8 +103,142 @@ def _convert_hooks(hooks: list[Mapping[str, Any]]) -> Any:
 
 
 _ID_PARAMS: Final = {"AutoScalingGroupName": "{id}"}
+
+
+def _drop_conflicting_fields(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Drop mutually exclusive fields.
+
+    Subnets imply Availability Zones. A launch template and a mixed instances policy replace each other.
+
+    Of those two, the one with an expected value is sent. If both have one, the stack's template decides, and
+    then the order of `_TEMPLATES`. The result is `{}`, which is not sent, if no change remains.
+    """
+    if update.desired.get("VPCZoneIdentifier"):
+        request.pop("AvailabilityZones", None)
+
+    drifted = {}
+    for name in _TEMPLATES:
+        if name in request:
+            drifted[name] = request.pop(name)
+
+    configured = [name for name in drifted if not update.is_unset(name)]
+    candidates = [name for name in configured if name in update.record.properties] or configured
+    if drifted and not candidates:
+        raise UpdateFailed("the expected values have no launch template or mixed instances policy")
+    if candidates:
+        chosen = candidates[0]
+        request[chosen] = _drop_redundant_template_name(drifted[chosen])
+
+    # A request with only the group's name would change nothing.
+    if len(request) > 1:
+        return request
+    return {}
+
+
+def _drop_redundant_template_name(value: Any) -> Any:
+    """Keep only the id of a launch template; the API rejects id and name together."""
+    if isinstance(value, Mapping):
+        fields = {name: _drop_redundant_template_name(item) for name, item in value.items()}
+        if "LaunchTemplateId" in fields:
+            fields.pop("LaunchTemplateName", None)
+        return fields
+    if not isinstance(value, list):
+        return value
+    return [_drop_redundant_template_name(item) for item in value]
+
+
+def _limit_capacity(group: Properties) -> float:
+    capacity = get_number(group, "DesiredCapacity", 0)
+    minimum = get_number(group, "MinSize", capacity)
+    maximum = get_number(group, "MaxSize", float("inf"))
+    return min(max(capacity, minimum), maximum)
+
+
+_GROUP_DEPENDENCIES: Final = (
+    Dependency(
+        ("DesiredCapacity",),
+        on=("MaxSize", "MinSize"),
+        when=lambda group: _limit_capacity(group) != get_number(group, "DesiredCapacity", 0),
+        reason="it must be between MinSize and MaxSize",
+        value=_limit_capacity,
+        is_automatic=True,
+        evidence=_EVIDENCE,
+    ),
+    follows("VPCZoneIdentifier", paths=("AvailabilityZoneIds", "AvailabilityZones"), evidence=_EVIDENCE),
+    *mutually_exclusive(
+        "LaunchConfigurationName", "LaunchTemplate", "MixedInstancesPolicy", evidence=_EVIDENCE
+    ),
+)
+
+
+def _check_not_scaled(update: ResourceUpdate) -> None:
+    """Fail if the revert changes the desired capacity of a group with scaling policies or schedules."""
+    if update.differs("DesiredCapacity") and _is_scaled(update):
+        raise UpdateFailed("scaling sets its DesiredCapacity, which a revert would undo")
+
+
+def _is_scaled(update: ResourceUpdate) -> bool:
+    group = {"AutoScalingGroupName": update.id}
+    policies = update.call_read("DescribePolicies", group).get("ScalingPolicies")
+    return bool(
+        policies or update.call_read("DescribeScheduledActions", group).get("ScheduledUpdateGroupActions")
+    )
+
+
+_ATTACHMENT_SUFFIXES: Final = {
+    "LoadBalancerNames": "LoadBalancers",
+    "TargetGroupARNs": "LoadBalancerTargetGroups",
+    "TrafficSources": "TrafficSources",
+}
+"""By property, the suffix of its Attach and Detach operations."""
+
+
+def _update_attachments(update: ResourceUpdate) -> None:
+    """Attach before detaching, so that traffic is not interrupted."""
+    _send_attachments(update, "Attach", listed_in=update.desired, missing_from=update.live)
+    _send_attachments(update, "Detach", listed_in=update.live, missing_from=update.desired)
+
+
+def _send_attachments(
+    update: ResourceUpdate, verb: str, *, listed_in: Properties, missing_from: Properties
+) -> None:
+    for name, suffix in _ATTACHMENT_SUFFIXES.items():
+        items = [item for item in listed_in.get(name) or () if item not in (missing_from.get(name) or ())]
+        if items and update.differs(name):
+            update.call(f"{verb}{suffix}", {"AutoScalingGroupName": update.id, name: items})
+
+
+def _update_metrics(update: ResourceUpdate) -> None:
+    """Enable and disable metrics. An entry without `Metrics` means all metrics."""
+    desired, live = map(_flatten_metrics, update.get_values("MetricsCollection"))
+    group = {"AutoScalingGroupName": update.id}
+
+    missing = sorted(desired - live)
+    for granularity in sorted({granularity for granularity, _ in missing}):
+        request: dict[str, Any] = {**group, "Granularity": granularity}
+        metrics = [metric for period, metric in missing if period == granularity and metric != _ALL_METRICS]
+        if metrics:
+            request["Metrics"] = metrics
+        update.call("EnableMetricsCollection", request)
+
+    extra = sorted(metric for _, metric in live - desired)
+    if extra and not any(metric == _ALL_METRICS for _, metric in desired):
+        update.call("DisableMetricsCollection", {**group, "Metrics": extra})
+
+
+_ALL_METRICS: Final = "all metrics"
+
+
+def _flatten_metrics(entries: Any) -> set[tuple[str, str]]:
+    return {
+        (entry.get("Granularity", "1Minute"), metric)
+        for entry in entries or ()
+        for metric in entry.get("Metrics") or [_ALL_METRICS]
+    }
+
+
 _GROUP = Write(
-    "UpdateAutoScalingGroup", _ID_PARAMS, check=check_not_scaled, finalize_request=drop_conflicting_fields
+    "UpdateAutoScalingGroup", _ID_PARAMS, check=_check_not_scaled, finalize_request=_drop_conflicting_fields
 )
 _DETACH_WARNING = RevertWarning(
     "instances are detached from a removed target group or load balancer",
@@ -117,16 +246,62 @@ _DETACH_WARNING = RevertWarning(
     safeguard=CARRIES_TRAFFIC,
 )
 _ATTACH = CustomWrite(
-    update_attachments,
-    tuple(verb + suffix for suffix in ATTACHMENT_SUFFIXES.values() for verb in ("Attach", "Detach")),
+    _update_attachments,
+    tuple(verb + suffix for suffix in _ATTACHMENT_SUFFIXES.values() for verb in ("Attach", "Detach")),
 )
-_METRICS = CustomWrite(update_metrics, ("EnableMetricsCollection", "DisableMetricsCollection"))
+_METRICS = CustomWrite(_update_metrics, ("EnableMetricsCollection", "DisableMetricsCollection"))
 _HOOKS = ListWrite("PutLifecycleHook", "DeleteLifecycleHook", _ID_PARAMS, key="LifecycleHookName")
 # A put replaces the notification types of one topic.
 _NOTIFICATIONS = ListWrite(
     "PutNotificationConfiguration", "DeleteNotificationConfiguration", _ID_PARAMS, key="TopicARN"
 )
-_TAG = CustomWrite(update_tags, ("CreateOrUpdateTags", "DeleteTags"))
+
+
+def _get_propagation(tags: Any) -> dict[str, bool]:
+    explicit = [tag for tag in list_or_empty(tags) if isinstance(tag, Mapping) and "PropagateAtLaunch" in tag]
+    return {str(tag.get("Key")): tag["PropagateAtLaunch"] in (True, "true") for tag in explicit}
+
+
+def _find_changed_propagation(live_tags: Any, declared: Any) -> dict[str, bool]:
+    desired = _get_propagation(declared)
+    return {key: on for key, on in _get_propagation(live_tags).items() if desired.get(key, on) != on}
+
+
+def _read_tags(context: ResourceRead) -> Any:
+    """Read tags. cdkd does not capture PropagateAtLaunch, so with a capture add it only where declared."""
+    live_tags = context.get("main.Tags")
+    if live_tags is ABSENT:
+        return ABSENT
+    if context.record.cdkd_capture is None:
+        return map_items(pick("Key", "Value", "PropagateAtLaunch"))(live_tags)
+
+    live = _get_propagation(live_tags)
+    declared = _get_propagation(context.get("props.Tags", []))
+    propagation = {key: {"PropagateAtLaunch": live[key]} for key in live.keys() & declared.keys()}
+    return [{**tag, **propagation.get(tag["Key"], {})} for tag in tag_list(live_tags)]
+
+
+def _update_tags(update: ResourceUpdate) -> None:
+    """Update tags, taking the required PropagateAtLaunch from the template or the live tag."""
+    to_set, extra = update.diff_tags()
+    group = {"ResourceId": update.id, "ResourceType": "auto-scaling-group"}
+    if extra:
+        update.call("DeleteTags", {"Tags": [{**group, "Key": key} for key in extra]})
+
+    live_tags = update.get("main.Tags", [])
+    declared = update.record.properties.get("Tags")
+    changed_keys = _find_changed_propagation(live_tags, declared).keys() - set(extra)
+    to_set = {tag["Key"]: tag.get("Value", "") for tag in live_tags if tag["Key"] in changed_keys} | to_set
+    if to_set:
+        propagation = _get_propagation(live_tags) | _get_propagation(declared)
+        tags = [
+            {**group, "Key": key, "Value": value, "PropagateAtLaunch": propagation.get(key, False)}
+            for key, value in sorted(to_set.items())
+        ]
+        update.call("CreateOrUpdateTags", {"Tags": tags})
+
+
+_TAG = CustomWrite(_update_tags, ("CreateOrUpdateTags", "DeleteTags"))
 
 
 _ATTACHED_IDS = Prop(empty=[], write=_ATTACH, warn=_DETACH_WARNING, owned_by=find_traffic_source_ids)
@@ -292,7 +467,7 @@ AUTO_SCALING_GROUP = ParentType(
         ),
         "PlacementGroup": Prop(non_empty(), write=_GROUP, unset=""),
         "ServiceLinkedRoleARN": Prop(write=_GROUP),
-        "Tags": Prop(read=read_tags, empty=[], write=_TAG),
+        "Tags": Prop(read=_read_tags, empty=[], write=_TAG),
         "TargetGroupARNs": _ATTACHED_IDS,
         "TerminationPolicies": Prop(
             empty=[], write=_GROUP, unset=["Default"], initial_value=["Default"], evidence=RECORDED
@@ -307,9 +482,9 @@ AUTO_SCALING_GROUP = ParentType(
         ),
         "VPCZoneIdentifier": Prop(_split_subnets, empty=[], write=_GROUP, serialize=",".join, unset=ABSENT),
     },
-    dependencies=GROUP_DEPENDENCIES,
+    dependencies=_GROUP_DEPENDENCIES,
     writes=(_GROUP, _ATTACH, _METRICS, _HOOKS, _NOTIFICATIONS, _TAG),
-    alternatives=(tuple(ATTACHMENT_SUFFIXES),),
+    alternatives=(tuple(_ATTACHMENT_SUFFIXES),),
     follow_up=FollowUp(
         "running instances keep the configuration that they were launched with until they are replaced",
         lambda group, _: [

@@ -1,29 +1,32 @@
-"""Amazon CloudFront distributions."""
+"""Amazon CloudFront distributions.
+
+An UpdateDistribution request must contain the whole configuration.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from copy import copy
 from typing import Any
 
-from driftwarden.resources.services.cloudfront.config import convert_config, unwrap_empty_lists
+from driftwarden.core.model import ABSENT, Properties
+from driftwarden.resources.services.cloudfront.config import CONFIG, convert_config, unwrap_empty_lists
 from driftwarden.resources.services.cloudfront.dependencies import (
     DISTRIBUTION_DEPENDENCIES,
-)
-from driftwarden.resources.services.cloudfront.requests import (
-    merge_into_current_config,
-    select_default_certificate,
+    LEGACY_CERTIFICATE_FIELDS,
+    list_replaced_fields,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.converters import non_empty
+from driftwarden.resources.spec.converters import non_empty, to_request_value
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.sources import DOMAIN_NAMES, LIVE_REVERT, NOT_IN_RESPONSE, RECORDED, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields, find_objects
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
@@ -42,8 +45,79 @@ def _convert_tags(tags: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
     return [{"Key": tag["Key"], "Value": tag.get("Value", "")} for tag in kept]
 
 
+def _select_default_certificate(model: Model, _: Properties) -> None:
+    """Name the default certificate if there is no other. AWS returns a method for it, but accepts none."""
+    for certificate in find_objects(model, "ViewerCertificate"):
+        if not (certificate.get("AcmCertificateArn") or certificate.get("IamCertificateId")):
+            certificate["CloudFrontDefaultCertificate"] = True
+            drop_fields(certificate, "SslSupportMethod")
+
+
+def _merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Merge the changes into the current configuration, because the update replaces all of it.
+
+    The ETag makes the update fail after a concurrent change.
+    """
+    response = update.call_read("GetDistributionConfig", {"Id": update.id})
+    current = response["DistributionConfig"]
+    desired = update.desired["DistributionConfig"]
+    live = update.live["DistributionConfig"]
+    config = {name: value for name, value in current.items() if not _is_extra_field(name, desired, live)}
+    changed = {name: copy(value) for name, value in desired.items() if value != live.get(name, ABSENT)}
+    _select_default_certificate(changed, live)
+
+    # Values that cdkd captured from AWS are complete. Values from a template may lack required fields.
+    is_captured = update.record.cdkd_capture is not None
+    for field, value in to_request_value(CONFIG, changed).items():
+        if is_captured:
+            config[field] = value
+        else:
+            config[field] = _fill_from_current(value, current.get(field))
+
+    if "ViewerCertificate" in changed:
+        certificate = config["ViewerCertificate"].items()
+        config["ViewerCertificate"] = {
+            name: value for name, value in certificate if name not in LEGACY_CERTIFICATE_FIELDS
+        }
+    return {**request, "IfMatch": response["ETag"], "DistributionConfig": config}
+
+
+def _is_extra_field(field: str, desired: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+    """Return whether an API field is live but not expected, so that the request must omit it."""
+    # Converting a one-field object gives the field's name in a template.
+    (property_name,) = CONFIG({field: {}})
+    return property_name in live and property_name not in desired
+
+
+def _fill_from_current(value: Any, current: Any) -> Any:
+    """Fill fields that the template omits with current values, because the API requires all of them."""
+    if isinstance(value, Mapping) and isinstance(current, Mapping):
+        # `replaced` names the current fields that must not be carried over. A list is wrapped as `{Quantity,
+        # Items}`, and an empty one must not inherit the current items.
+        if "Quantity" in value:
+            replaced = {"Items"}
+        else:
+            replaced = list_replaced_fields(value)
+
+        filled = {name: item for name, item in current.items() if name not in replaced}
+        for name, item in value.items():
+            filled[name] = _fill_from_current(item, current.get(name))
+        return filled
+
+    if isinstance(value, list) and isinstance(current, list):
+        known = {_get_item_key(item): item for item in current}
+        return [_fill_from_current(item, known.get(_get_item_key(item))) for item in value]
+    return value
+
+
+def _get_item_key(item: Any) -> Any:
+    if not isinstance(item, Mapping):
+        return ABSENT
+    return item.get("Id") or item.get("PathPattern")
+
+
 _DISTRIBUTION = Write(
-    "UpdateDistribution", {"Id": "{id}"}, body=RequestBody.CUSTOM, finalize_request=merge_into_current_config
+    "UpdateDistribution", {"Id": "{id}"}, body=RequestBody.CUSTOM, finalize_request=_merge_into_current_config
 )
 _TAGS = TagWrite(
     "TagResource", "UntagResource", {"Resource": "{arn}"}, tags_path="Tags.Items", keys_path="TagKeys.Items"
@@ -117,7 +191,7 @@ DISTRIBUTION = ResourceType(
     },
     dependencies=DISTRIBUTION_DEPENDENCIES,
     update_handler=UpdateHandler(
-        finalize_model=select_default_certificate,
+        finalize_model=_select_default_certificate,
         evidence=f"the rejection: {LIVE_REVERT}; the accepted form: ViewerCertificate reference",
     ),
 )

@@ -2,30 +2,125 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
 
+from driftwarden.core.model import Properties
 from driftwarden.resources.services.ec2.common import TAGS, build_association_finder, build_id_batch
-from driftwarden.resources.services.ec2.network_acl_children import NETWORK_ACL_CHILDREN
 from driftwarden.resources.spec.attached_values import attached_by
-from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    ParentType,
+    Removal,
+)
 from driftwarden.resources.spec.converters import number, tag_list
+from driftwarden.resources.spec.networks import ANYWHERE_CIDRS, normalize_cidr
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.value_pairs import pair_fields
 from driftwarden.resources.spec.watched import watch_additions
+from driftwarden.resources.spec.writes import Write
 
 _NOT_FOUND_CODES = ("InvalidNetworkAclID.NotFound",)
 
 _NETWORK_ACLS = build_id_batch("NetworkAcls", "NetworkAclId", "network-acl-id", "{id.0}")
+
+_MAX_RULE_NUMBER: Final = 32766
+"""Higher numbers are reserved for the default deny entries (CreateNetworkAclEntry reference)."""
+
+
+_DEFAULT_ACL_RANGES: Final = {100: "0.0.0.0/0", 101: "::/0"}
+"""What a VPC's default ACL allows at first, by rule number (VPC User Guide, "Default network ACL")."""
+
+
+def _is_initial_entry(entry: Child, read: ChildRead) -> bool:
+    """Recognize the final deny entries, and the entries that allow all traffic in a VPC's default ACL.
+
+    AWS creates the latter in pairs, one for each direction. One that is alone shows that the ACL was edited.
+    """
+    if entry["RuleNumber"] > _MAX_RULE_NUMBER:
+        return True
+    if entry["RuleNumber"] not in _DEFAULT_ACL_RANGES or not read.get("main.IsDefault", False):
+        return False
+    numbers = [other["RuleNumber"] for other in read.get("main.Entries", [])]
+    if numbers.count(entry["RuleNumber"]) == 1:
+        return False
+    traffic = (
+        entry.get("RuleAction"),
+        entry.get("Protocol"),
+        entry.get("CidrBlock") or entry.get("Ipv6CidrBlock"),
+    )
+    return traffic == ("allow", "-1", _DEFAULT_ACL_RANGES[entry["RuleNumber"]])
+
+
+def _pair_entry_values(properties: Properties, entry: Child) -> Iterator[tuple[Any, Any]]:
+    fields = ["Protocol", "RuleAction"]
+    if "PortRange" in entry:
+        fields += ["PortRange.From", "PortRange.To"]
+    yield from pair_fields(*fields)(properties, entry)
+    for name in properties.keys() & {"CidrBlock", "Ipv6CidrBlock"}:
+        yield normalize_cidr(str(properties[name])), entry.get(name)
+
+
+def _identify_entry(entry: Child) -> str:
+    if str(entry.get("Egress")).lower() == "true":
+        return f"egress:{entry.get('RuleNumber')}"
+    return f"ingress:{entry.get('RuleNumber')}"
+
+
+def _allows_public_ingress(entry: Child) -> bool:
+    source = entry.get("CidrBlock") or entry.get("Ipv6CidrBlock")
+    return entry.get("RuleAction") == "allow" and not entry.get("Egress") and source in ANYWHERE_CIDRS
+
+
+_NETWORK_ACL_CHILDREN = (
+    ChildCollection(
+        name="Entries",
+        calls=(
+            Call(
+                "DescribeNetworkAcls",
+                {"NetworkAclIds": ["{id}"]},
+                result_path="NetworkAcls.0.Entries",
+                cached_path="main.Entries",
+            ),
+        ),
+        identity=_identify_entry,
+        declared_by=(
+            DeclaredBy(
+                "AWS::EC2::NetworkAclEntry",
+                parent="NetworkAclId",
+                keys=lambda record: [_identify_entry(record.properties)],
+                values=_pair_entry_values,
+            ),
+        ),
+        is_implicit=_is_initial_entry,
+        created_by="CreateNetworkAclEntry",
+        effect="An added entry changes which traffic is allowed",
+        is_public=_allows_public_ingress,
+        removal=Removal(
+            Write(
+                "DeleteNetworkAclEntry",
+                {"NetworkAclId": "{id}", "RuleNumber": "{child.RuleNumber}", "Egress": "{child.Egress}"},
+            ),
+            resources=(build_arn_template("ec2", "network-acl/{id}"),),
+            warning="the traffic that the entry allows or denies is evaluated by later entries",
+            allows_bulk_revert=True,
+        ),
+    ),
+)
 
 NETWORK_ACL = ParentType(
     name="AWS::EC2::NetworkAcl",
     not_found_codes=_NOT_FOUND_CODES,
     calls=(Call("DescribeNetworkAcls", {"NetworkAclIds": ["{id}"]}, result_path="NetworkAcls.0"),),
     batches=(_NETWORK_ACLS,),
-    children=NETWORK_ACL_CHILDREN,
+    children=_NETWORK_ACL_CHILDREN,
     uncaptured=("Tags",),
     non_schema_fields={
         "Associations": watch_additions(

@@ -1,4 +1,7 @@
-"""Security groups. A rule is identified by its protocol, ports and peer (its source or destination)."""
+"""Security groups. A rule is identified by its protocol, ports and peer (its source or destination).
+
+CloudFormation reports a group's name instead of its id if the template has no `VpcId`.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +11,6 @@ from typing import Any, Final, NamedTuple
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
-from driftwarden.resources.services.ec2.security_group_ids import GROUP_ATTRIBUTES
 from driftwarden.resources.services.ec2.security_group_rules import (
     ANY_PORT,
     DESTINATIONS,
@@ -23,18 +25,15 @@ from driftwarden.resources.services.ec2.security_group_rules import (
     format_rule_key,
     split_by_peer,
 )
-from driftwarden.resources.services.ec2.sibling_rules import (
-    build_sibling_rule_finder,
-)
+from driftwarden.resources.services.ec2.sibling_rules import build_sibling_rule_finder
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, tag_list
+from driftwarden.resources.spec.identity import DeployedResource, LiveAttribute, Pattern
 from driftwarden.resources.spec.networks import normalize_ip_protocol
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.siblings import (
-    list_or_empty,
-)
+from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -201,10 +200,25 @@ def _get_initial_egress(live: Mapping[str, Any]) -> list[Any]:
     return [rule for rule in rules if format_rule_key(rule) in keys] or rules[:1]
 
 
+def _get_group_id(group: DeployedResource) -> str:
+    # A name cannot start with `sg-` (CreateSecurityGroup reference).
+    if group.id.startswith("sg-"):
+        return group.id
+    return group.fill("{attrs.IdOfName}")
+
+
+_GROUP_ATTRIBUTES: Final[Mapping[str, Pattern | LiveAttribute]] = {
+    "GroupId": _get_group_id,
+    "Id": "{attrs.GroupId}",
+    "IdOfName": LiveAttribute(
+        "GroupId", Call("DescribeSecurityGroups", {"GroupNames": ["{id}"]}, result_path="SecurityGroups.0")
+    ),
+}
+
 SECURITY_GROUP = ResourceType(
     name="AWS::EC2::SecurityGroup",
     reader_id="{attrs.GroupId}",
-    attributes=GROUP_ATTRIBUTES,
+    attributes=_GROUP_ATTRIBUTES,
     console_page="ec2/home#SecurityGroup:groupId={id}",
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("DescribeSecurityGroups", {"GroupIds": ["{id}"]}, result_path="SecurityGroups.0"),),

@@ -2,12 +2,16 @@
 
 EC2 returns them with the rules that the group declares itself. They come from resources such as
 `AWS::EC2::SecurityGroupIngress`, from custom resources, and from EMR clusters.
+
+The source of EMR's rules is the Amazon EMR Management Guide, "Working with Amazon EMR-managed security
+groups".
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from functools import partial
+from itertools import product
 from typing import Any, Final
 
 from driftwarden.core.model import ResourceState
@@ -20,7 +24,7 @@ from driftwarden.resources.services.ec2.security_group_rules import (
     pick_present,
     split_by_peer,
 )
-from driftwarden.resources.services.ec2.service_rules import find_emr_rules
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import (
     MatchOne,
@@ -31,6 +35,15 @@ from driftwarden.resources.spec.siblings import (
 )
 
 _KEY_FIELDS: Final = ("IpProtocol", "FromPort", "ToPort", *PEERS)
+
+_BETWEEN_NODES: Final = (("tcp", 0, 65535), ("udp", 0, 65535), ("icmp", -1, -1))
+_FROM_SERVICE: Final = ("tcp", 8443, 8443)
+_TO_SERVICE: Final = ("tcp", 9443, 9443)
+_FIELDS: Final = (
+    "EmrManagedMasterSecurityGroup",
+    "EmrManagedSlaveSecurityGroup",
+    "ServiceAccessSecurityGroup",
+)
 
 
 def is_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
@@ -77,9 +90,30 @@ def build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
         peers = PEER_FIELDS_BY_DIRECTION[kind]
         declarations = [other.properties for other in stack.find_by_type(f"AWS::EC2::SecurityGroup{kind}")]
         declarations += [call.request for call in find_sdk_calls(stack, f"AuthorizeSecurityGroup{kind}")]
-        for declared in (*declarations, *find_emr_rules(kind, stack)):
+        for declared in (*declarations, *_find_emr_rules(kind, stack)):
             if refers_to(declared.get("GroupId") or declared.get("GroupName"), record, "GroupName"):
                 rules = [*flatten_permissions(list_or_empty(declared.get("IpPermissions")), peers)]
                 yield from map(_build_rule_matcher, rules or split_by_peer(declared))
 
     return find_rules
+
+
+def _find_emr_rules(direction: str, stack: SiblingLookup) -> Iterator[dict[str, Any]]:
+    """Yield the `Ingress` or `Egress` rules of the stack's clusters, each with its `GroupId`."""
+    for cluster in stack.find_by_type("AWS::EMR::Cluster"):
+        primary, core, service = (get_path(cluster.properties, f"Instances.{name}") for name in _FIELDS)
+        nodes = (primary, core)
+
+        # Each rule is (group, peer group, traffic).
+        if direction == "Ingress":
+            peer = "SourceSecurityGroupId"
+            rules = list(product(nodes, nodes, _BETWEEN_NODES))
+            rules.append((service, primary, _TO_SERVICE))
+            rules += [(node, service, _FROM_SERVICE) for node in nodes]
+        else:
+            peer = "DestinationSecurityGroupId"
+            rules = [(service, node, _FROM_SERVICE) for node in nodes]
+
+        for group, other, (protocol, low, high) in rules:
+            if isinstance(group, str) and isinstance(other, str):
+                yield {"GroupId": group, peer: other, "IpProtocol": protocol, "FromPort": low, "ToPort": high}

@@ -1,35 +1,35 @@
-"""Amazon ECS services."""
+"""Amazon ECS services.
+
+The changes that ECS, CodeDeploy and auto scaling make to a service are not drift. Its tasks use some reverted
+settings only after an operator has redeployed it.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT, Properties
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.property_paths import get_value
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.ecs import dependencies, requests
-from driftwarden.resources.services.ecs.controllers import (
-    find_default_strategy,
-    is_daemon_count,
-    is_latest_platform,
-    is_released_revision,
-    is_service_target,
-)
-from driftwarden.resources.services.ecs.redeploy import REPLACE_TASKS
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.blue_green import is_other_group_of_pair
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.controllers import accept_if, accept_new_default
+from driftwarden.resources.spec.controllers import ControlledValue, accept_if, accept_new_default, get_setting
 from driftwarden.resources.spec.converters import capitalize_keys, tag_list, wrap_in
+from driftwarden.resources.spec.follow_ups import FollowUp, get_text
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, collect_identifiers
 from driftwarden.resources.spec.sources import BUG_REPORT, LIVE_REVERT, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
+from driftwarden.resources.spec.versions import is_later_version
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 from driftwarden.resources.spec.writes import Write
 
@@ -133,6 +133,85 @@ def _drop_daemon_count(model: Model, _: Properties) -> None:
 
 _TARGET_GROUP_OF_PAIR = Prop(controlled_by=accept_if(is_other_group_of_pair), evidence=BUG_REPORT)
 
+
+def _is_service_target(record: ResourceState, resource: str) -> bool:
+    """Match `service/{cluster}/{name}`."""
+    _, _, rest = resource.partition("service/")
+    cluster, _, name = rest.rpartition("/")
+    declared = str(record.properties.get("Cluster", cluster)).rsplit("/", 1)[-1]
+    return name in collect_identifiers(record, "ServiceName") and cluster == declared
+
+
+def _is_daemon_count(value: ControlledValue) -> bool:
+    """Match the task count of a daemon service, which follows the number of container instances."""
+    return bool(get_setting(value.record, "SchedulingStrategy") == "DAEMON")
+
+
+def _is_released_revision(value: ControlledValue) -> bool:
+    """Match another revision of the task definition, if CodeDeploy or an external controller deploys it."""
+    if get_setting(value.record, "DeploymentController.Type") not in ("CODE_DEPLOY", "EXTERNAL"):
+        return False
+    return _get_family(value.expected) == _get_family(value.actual)
+
+
+def _get_family(task_definition: Any) -> str:
+    """Return `web` for `arn:...:task-definition/web:7`."""
+    return str(task_definition).rpartition("/")[2].partition(":")[0]
+
+
+def _is_latest_platform(value: ControlledValue) -> bool:
+    """Match a newer Fargate platform on a service that does not pin one."""
+    return value.declared in (ABSENT, "LATEST") and is_later_version(
+        value.expected, value.actual, fixed_parts=0
+    )
+
+
+def _find_default_strategy(record: ResourceState, _: SiblingLookup) -> Iterator[Any]:
+    """Ignore the uncaptured strategy of a service without a launch type, which inherits the cluster's."""
+    if "LaunchType" not in record.properties and record.cdkd_capture is None:
+        yield ALL_ELEMENTS
+
+
+def _list_deploy_commands(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[str, ...]]:
+    """Yield the AWS CLI arguments that replace the tasks. The operator fills in the upper-case words."""
+    cluster, service = _get_cluster_and_service(record)
+    target = ("--cluster", cluster, "--service", service)
+
+    controller = get_value(record.properties, ("DeploymentController", "Type"))
+    if controller == "CODE_DEPLOY":
+        yield "ecs", "deploy", *target, "--task-definition", "TASK_FILE", "--codedeploy-appspec", "APPSPEC"
+    elif controller == "EXTERNAL":
+        yield "ecs", "create-task-set", *target, "--task-definition", "TASK_DEFINITION"
+    else:
+        yield "ecs", "update-service", *target, "--force-new-deployment"
+
+
+def _get_cluster_and_service(record: ResourceState) -> tuple[str, str]:
+    """Take the cluster from the service's ARN, else from a composite id, else from the template."""
+    # Cloud Control puts the service ARN first, and cdkd's composite id puts it last.
+    *clusters, service = sorted(record.physical_id.split("|"), key=lambda part: ":service/" in part)
+    *prefix, name = service.split("/")
+    if len(prefix) > 1:  # The ARN ends with `service/CLUSTER/NAME`.
+        return prefix[1], name
+    if clusters:
+        return clusters[0], name
+    return get_text(record, "Cluster", "default"), name
+
+
+_REPLACE_TASKS: Final = FollowUp(
+    "running tasks keep the old setting until a deployment replaces them",
+    _list_deploy_commands,
+    # UpdateService reference: these describe tasks, but start no deployment.
+    needed_for=(
+        "EnableECSManagedTags",
+        "EnableExecuteCommand",
+        "PlacementConstraints",
+        "PlacementStrategies",
+        "PlacementStrategy",
+        "PropagateTags",
+    ),
+)
+
 SERVICE = ResourceType(
     name="AWS::ECS::Service",
     deploy_inputs=("ForceNewDeployment",),
@@ -188,7 +267,7 @@ SERVICE = ResourceType(
             serialize=capitalize_keys(),
             unset=[],
             warn=_REDEPLOY_WARNING,
-            owned_by=find_default_strategy,
+            owned_by=_find_default_strategy,
         ),
         "Cluster": Prop(response_path="clusterArn"),
         "DeploymentConfiguration": Prop(capitalize_keys("hookDetails"), write=_SERVICE),
@@ -210,9 +289,9 @@ SERVICE = ResourceType(
         "DesiredCount": Prop(
             write=_SERVICE,
             warn=RevertWarning("tasks are stopped", decreases),
-            autoscaled_by=scaled_by("ecs:service:DesiredCount", is_service_target),
-            controlled_by=accept_if(is_daemon_count),
-            survives_deploy=is_daemon_count,
+            autoscaled_by=scaled_by("ecs:service:DesiredCount", _is_service_target),
+            controlled_by=accept_if(_is_daemon_count),
+            survives_deploy=_is_daemon_count,
             evidence="CreateService reference",
         ),
         "EnableECSManagedTags": Prop(write=_SERVICE, unset=False),
@@ -252,7 +331,7 @@ SERVICE = ResourceType(
             warn=_REDEPLOY_WARNING,
             kind=ComparisonKind.CHOSEN,
             evidence=SCHEMA_DESCRIPTION,
-            controlled_by=accept_if(is_latest_platform),
+            controlled_by=accept_if(_is_latest_platform),
             survives_deploy=True,
         ),
         "PropagateTags": Prop(write=_SERVICE, unset="NONE"),
@@ -267,7 +346,7 @@ SERVICE = ResourceType(
             dependent_actions=("iam:PassRole",),
             write=_SERVICE,
             warn="later deployments by other pipelines are rolled back",
-            controlled_by=accept_if(is_released_revision),
+            controlled_by=accept_if(_is_released_revision),
             evidence="UpdateService reference",
         ),
         "VolumeConfigurations": Prop(response_path=None),
@@ -280,7 +359,7 @@ SERVICE = ResourceType(
         ),
     },
     dependencies=dependencies.SERVICE_DEPENDENCIES,
-    follow_up=REPLACE_TASKS,
+    follow_up=_REPLACE_TASKS,
     update_handler=UpdateHandler(
         not_resent=("ForceNewDeployment",),
         finalize_model=_drop_daemon_count,

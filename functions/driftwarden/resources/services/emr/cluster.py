@@ -6,14 +6,19 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import UNKNOWN, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
-from driftwarden.resources.services.emr.instances import convert_configuration, read_instances, uses_fleets
-from driftwarden.resources.services.emr.resizing import CAPACITIES, resize
+from driftwarden.resources.services.emr.instances import (
+    GroupOrFleet,
+    convert_configuration,
+    read_instances,
+    uses_fleets,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, mapping_or_empty, refers_to
@@ -27,6 +32,8 @@ from driftwarden.resources.spec.sources import (
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside
 from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
+
+_CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
 
 
 def _build_list_call(kind: str, result_key: str, when: Callable[[ResourceRead], bool]) -> Call:
@@ -109,7 +116,60 @@ _PROTECTION = Write("SetTerminationProtection", _BY_JOB_FLOW_ID)
 _LIFETIME = Write("SetKeepJobFlowAliveWhenNoSteps", _BY_JOB_FLOW_ID)
 _REPLACEMENT = Write("SetUnhealthyNodeReplacement", _BY_JOB_FLOW_ID)
 _VISIBILITY = Write("SetVisibleToAllUsers", _BY_JOB_FLOW_ID)
-_SIZES = CustomWrite(resize, ("ModifyInstanceGroups", "ModifyInstanceFleet"))
+
+
+def _resize(update: ResourceUpdate) -> None:
+    """Restore the size of each instance group and fleet, unless a scaling policy controls it."""
+    groups = _find_changed_sizes(
+        update, "InstanceGroup", update.get("groups", []), {"InstanceCount": "RequestedInstanceCount"}
+    )
+    fleets = _find_changed_sizes(
+        update, "InstanceFleet", update.get("fleets", []), {name: name for name in _CAPACITIES}
+    )
+    if not groups and not fleets:
+        return
+
+    cluster = update.fill({"ClusterId": "{id}"})
+    managed = update.call_read("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
+    if managed or any(group.get("AutoScalingPolicy") for group in update.get("groups", [])):
+        raise UpdateFailed("a scaling policy controls the node count; a revert would override it")
+    if groups:
+        update.call("ModifyInstanceGroups", {**cluster, "InstanceGroups": groups})
+
+    for fleet in fleets:
+        update.call("ModifyInstanceFleet", {**cluster, "InstanceFleet": fleet})
+
+
+def _find_changed_sizes(
+    update: ResourceUpdate, kind: GroupOrFleet, entries: list[dict[str, Any]], fields: Mapping[str, str]
+) -> list[dict[str, Any]]:
+    """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name.
+
+    `fields` maps each size property to its field in an entry. The master is never resized.
+    """
+    desired = update.desired["Instances"]
+    tasks_by_name = {item.get("Name"): item for item in desired.get(f"Task{kind}s", ())}
+
+    changed = []
+    for entry in entries:
+        role = entry[f"{kind}Type"]
+        if role == "TASK":
+            baseline = tasks_by_name.get(entry.get("Name"), {})
+        elif role == "CORE":
+            baseline = desired.get(f"Core{kind}", {})
+        else:
+            continue
+
+        size = {}
+        for name, response_field in fields.items():
+            if name in baseline and baseline[name] != entry.get(response_field, 0):
+                size[name] = baseline[name]
+        if size:
+            changed.append({f"{kind}Id": entry["Id"], **size})
+    return changed
+
+
+_SIZES = CustomWrite(_resize, ("ModifyInstanceGroups", "ModifyInstanceFleet"))
 _STEP_CONCURRENCY = Write("ModifyCluster", _BY_ID)
 _AUTO_TERMINATION = Write("PutAutoTerminationPolicy", _BY_ID)
 _SCALING = Write("PutManagedScalingPolicy", _BY_ID)
@@ -162,7 +222,7 @@ CLUSTER = ResourceType(
             refuse=RevertWarning(
                 "the instances of a running cluster can change only in number",
                 differs_outside(
-                    *CAPACITIES,
+                    *_CAPACITIES,
                     "HadoopVersion",
                     "InstanceCount",
                     "KeepJobFlowAliveWhenNoSteps",
@@ -172,7 +232,7 @@ CLUSTER = ResourceType(
             ),
         ),
         **_build_instance_props("CoreInstanceFleet.InstanceTypeConfigs.*"),
-        **{f"Instances.CoreInstanceFleet.{name}": _SCALED for name in CAPACITIES},
+        **{f"Instances.CoreInstanceFleet.{name}": _SCALED for name in _CAPACITIES},
         **_build_instance_props("CoreInstanceGroup"),
         "Instances.CoreInstanceGroup.InstanceCount": replace(
             _SCALED,
@@ -193,7 +253,7 @@ CLUSTER = ResourceType(
         "Instances.MasterInstanceGroup.InstanceCount": Prop(refuse="the primary node count is fixed"),
         "Instances.Placement": Prop(if_declared=True),
         **_build_instance_props("TaskInstanceFleets.*.InstanceTypeConfigs.*"),
-        **{f"Instances.TaskInstanceFleets.*.{name}": _SCALED for name in CAPACITIES},
+        **{f"Instances.TaskInstanceFleets.*.{name}": _SCALED for name in _CAPACITIES},
         **_build_instance_props("TaskInstanceGroups.*"),
         "Instances.TaskInstanceGroups.*.InstanceCount": _SCALED,
         "Instances.TerminationProtected": Prop(

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.iam import principal_writes
 from driftwarden.resources.services.iam.children import GROUP_CHILDREN, USER_CHILDREN
 from driftwarden.resources.services.iam.common import NOT_FOUND, build_list_call, get_sibling_policy_names
 from driftwarden.resources.services.iam.siblings import (
@@ -34,6 +34,8 @@ from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, 
 
 _MIN_LISTED_PRINCIPALS: Final = 20
 """A listing returns up to 1,000 of the account's principals, which takes longer than reading a few."""
+
+_LIMIT_EXCEEDED = "LimitExceeded"
 
 
 def _build_inline_policies_reader(
@@ -179,8 +181,72 @@ _UPDATE_ROLE: Final = Write("UpdateRole", _ROLE, finalize_request=_preserve_desc
 _ROLE_DESCRIPTION: Final = Write("UpdateRoleDescription", _ROLE)
 _TRUST: Final = Write("UpdateAssumeRolePolicy", _ROLE)
 _ROLE_BOUNDARY: Final = Write("PutRolePermissionsBoundary", _ROLE)
-_ROLE_MANAGED: Final = principal_writes.build_managed_policies_write("Role")
-_ROLE_INLINE: Final = principal_writes.build_inline_policies_write("Role")
+
+
+def _build_managed_policies_write(kind: str) -> ListWrite:
+    """Build the write for the managed policies of a `Role`, `User` or `Group`.
+
+    It attaches before it detaches, so permissions granted both before and after are never interrupted.
+    """
+    name = {f"{kind}Name": "{id}"}
+    return ListWrite(
+        f"Attach{kind}Policy",
+        f"Detach{kind}Policy",
+        name,
+        add_path="PolicyArn",
+        already_removed_codes=NOT_FOUND,
+        limit_exceeded_code=_LIMIT_EXCEEDED,
+    )
+
+
+def _build_user_groups_write() -> ListWrite:
+    """Build the write that adds a user to missing groups and removes it from extra ones."""
+    name = {"UserName": "{id}"}
+    return ListWrite(
+        "AddUserToGroup",
+        "RemoveUserFromGroup",
+        name,
+        add_path="GroupName",
+        already_removed_codes=NOT_FOUND,
+        limit_exceeded_code=_LIMIT_EXCEEDED,
+    )
+
+
+def _build_inline_policies_write(kind: str) -> CustomWrite:
+    """Build the write for the inline policies of a `Role`, `User` or `Group`."""
+    put = f"Put{kind}Policy"
+    delete = f"Delete{kind}Policy"
+
+    def drop_sibling_policies(update: ResourceUpdate, policies: list[Any]) -> list[Any]:
+        """Leave out the policies that an AWS::IAM::Policy owns."""
+        sibling_owned = get_sibling_policy_names(update.read_context, f"{kind}s")
+        return [policy for policy in policies if policy["PolicyName"] not in sibling_owned]
+
+    def put_changed(update: ResourceUpdate) -> None:
+        changed, _ = update.diff_entries("Policies", "PolicyName")
+        changed = drop_sibling_policies(update, changed)
+
+        # Deleted policies are first, because an edited one may have taken over their statements.
+        live = [policy["PolicyName"] for policy in update.live.get("Policies") or ()]
+        for policy in sorted(changed, key=lambda policy: policy["PolicyName"] in live):
+            if not policy.get("PolicyDocument"):
+                raise UpdateFailed(
+                    f"the expected values have no document for the inline policy {policy['PolicyName']}"
+                )
+            name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
+            update.call(put, {**name, "PolicyDocument": json_document.write(policy["PolicyDocument"])})
+
+    def delete_extra(update: ResourceUpdate) -> None:
+        _, extra = update.diff_entries("Policies", "PolicyName")
+        for policy in drop_sibling_policies(update, extra):
+            name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
+            update.call(delete, name, already_applied_codes=NOT_FOUND)
+
+    return CustomWrite(put_changed, (put, delete), remove=delete_extra)
+
+
+_ROLE_MANAGED: Final = _build_managed_policies_write("Role")
+_ROLE_INLINE: Final = _build_inline_policies_write("Role")
 _ROLE_TAGS: Final = TagWrite("TagRole", "UntagRole", _ROLE)
 
 ROLE = ResourceType(
@@ -236,9 +302,9 @@ ROLE = ResourceType(
 )
 
 _USER_BOUNDARY: Final = Write("PutUserPermissionsBoundary", _USER)
-_USER_MANAGED: Final = principal_writes.build_managed_policies_write("User")
-_USER_GROUPS: Final = principal_writes.build_user_groups_write()
-_USER_INLINE: Final = principal_writes.build_inline_policies_write("User")
+_USER_MANAGED: Final = _build_managed_policies_write("User")
+_USER_GROUPS: Final = _build_user_groups_write()
+_USER_INLINE: Final = _build_inline_policies_write("User")
 _USER_TAGS: Final = TagWrite("TagUser", "UntagUser", _USER)
 
 
@@ -338,8 +404,8 @@ USER = ParentType(
     ),
 )
 
-_GROUP_MANAGED = principal_writes.build_managed_policies_write("Group")
-_GROUP_INLINE = principal_writes.build_inline_policies_write("Group")
+_GROUP_MANAGED = _build_managed_policies_write("Group")
+_GROUP_INLINE = _build_inline_policies_write("Group")
 
 GROUP = ParentType(
     name="AWS::IAM::Group",

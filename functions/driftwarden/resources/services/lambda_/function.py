@@ -1,8 +1,12 @@
-"""Lambda functions, layer versions and microVM images."""
+"""Lambda functions, layer versions and microVM images.
+
+Each published version of a function has its own policy, and runs with the same role.
+"""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final
@@ -12,8 +16,8 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.services.lambda_.children import FUNCTION_CHILDREN, LAYER_CHILDREN
 from driftwarden.resources.services.lambda_.dependencies import FUNCTION_DEPENDENCIES
-from driftwarden.resources.services.lambda_.versions import VERSION_PERMISSIONS
-from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.attached_policies import parse_statements
+from driftwarden.resources.spec.children import Child, ChildRead, ParentType, list_call
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
     drop_empty_result,
@@ -43,6 +47,13 @@ from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_i
 
 _NOT_FOUND: Final = ("ResourceNotFoundException",)
 _NO_VPC: Final = {"SubnetIds": [], "SecurityGroupIds": [], "Ipv6AllowedForDualStack": False}
+
+_PERMISSIONS: Final = next(collection for collection in FUNCTION_CHILDREN if collection.name == "Permissions")
+_GET_POLICY: Final = _PERMISSIONS.calls[0]
+_LIST_VERSIONS: Final = list_call("ListVersionsByFunction", {"FunctionName": "{name}"}, "Versions")
+
+_VERSIONS_PER_STACK: Final = 1000
+"""The functions of a stack share this many requests. At half of the quota, they take over two minutes."""
 
 
 def _extract_configuration(response: Any, _: ResourceRead) -> Any:
@@ -123,6 +134,39 @@ _FUNCTION_TAGS = TagWrite(
 
 _build_setting_call = partial(Call, params={"FunctionName": "{id}"}, not_configured_codes=_NOT_FOUND)
 
+
+def _list_newest_versions(read: ChildRead) -> list[str]:
+    versions = [item["Version"] for item in read.fetch(_LIST_VERSIONS) if item["Version"] != "$LATEST"]
+    versions.sort(key=lambda version: (len(version), version))
+    functions = sum(other.resource_type == read.record.resource_type for other in read.siblings.values())
+    return list(read.keep_newest(versions, max(_VERSIONS_PER_STACK // max(functions, 1), 1)))
+
+
+def _list_statements(read: ChildRead) -> Iterator[Child]:
+    for version in _list_newest_versions(read):
+        # `Permissions` has the statements of the function's own policy, which can apply to a version too.
+        of_function = parse_statements(read.fetch(_GET_POLICY))
+        for statement in parse_statements(read.fetch(_GET_POLICY, Qualifier=version)):
+            if statement not in of_function or str(statement.get("Resource")).endswith(f":{version}"):
+                yield {**statement, "Qualifier": version}
+
+
+def _is_edge_replication(statement: Child, _: ChildRead) -> bool:
+    """Match the statement that CloudFront adds to a version that it runs as Lambda@Edge."""
+    is_replicator = statement.get("Principal") == {"Service": "replicator.lambda.amazonaws.com"}
+    return is_replicator and statement.get("Action") == "lambda:GetFunction"
+
+
+_VERSION_PERMISSIONS: Final = replace(
+    _PERMISSIONS,
+    name="VersionPermissions",
+    calls=(_LIST_VERSIONS, _GET_POLICY),
+    list_children=_list_statements,
+    is_implicit=_is_edge_replication,
+    is_optional=True,
+    is_costly=True,
+)
+
 FUNCTION = ParentType(
     name="AWS::Lambda::Function",
     deploy_inputs=("PublishToLatestPublished",),
@@ -154,7 +198,7 @@ FUNCTION = ParentType(
             when=stack_expects("FunctionScalingConfig"),
         ),
     ),
-    children=(*FUNCTION_CHILDREN, VERSION_PERMISSIONS),
+    children=(*FUNCTION_CHILDREN, _VERSION_PERMISSIONS),
     to_capture_format={
         "DurableConfig": omit_field("KMSKeyArn"),
         "FileSystemConfigs": omit_field("S3FilesConfig"),

@@ -1,4 +1,8 @@
-"""S3 buckets: one read per configuration, each with its own code for "not configured"."""
+"""S3 buckets: one read per configuration, each with its own code for "not configured".
+
+Some reverts get a warning or are refused. Their conditions take the value that the revert would write and the
+live one, in CloudFormation's format.
+"""
 
 from __future__ import annotations
 
@@ -6,14 +10,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.resources.services.s3 import (
-    bucket_warnings,
-    custom_notifications,
-    metadata,
-    notifications,
-    rules,
-)
 from driftwarden.resources.services.s3 import bucket_writes as writes
+from driftwarden.resources.services.s3 import custom_notifications, metadata, notifications, rules
 from driftwarden.resources.services.s3.bucket_reads import BUCKET_CALLS
 from driftwarden.resources.services.s3.children import BUCKET_CHILDREN
 from driftwarden.resources.spec.batch import BatchRead
@@ -31,6 +29,8 @@ from driftwarden.resources.spec.converters import (
 )
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import get_list
+from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.sources import (
     BUG_REPORT,
     CDKD_READER,
@@ -94,6 +94,55 @@ def _read_undeclared_hold(context: ResourceRead) -> Any:
     if context.get(f"props.ObjectLockConfiguration.{path}") is not ABSENT:
         return UNKNOWN  # The comparison with the template covers it.
     return context.get(f"lock.{path}")
+
+
+def _weakens_public_access_block(desired: Any, live: Any) -> bool:
+    """Return whether the revert disables an active Block Public Access setting."""
+    kept = mapping_or_empty(desired)
+    return any(is_enabled and not kept.get(name) for name, is_enabled in mapping_or_empty(live).items())
+
+
+def _removes_public_access_block(desired: Any, live: Any) -> bool:
+    """Return whether the revert disables all Block Public Access settings.
+
+    cdkd also records all settings as false for a bucket without this configuration.
+    """
+    blocks = isinstance(desired, Mapping) and any(desired.values())
+    return not blocks and _weakens_public_access_block(desired, live)
+
+
+def _adds_expiration(desired: Any, live: Any) -> bool:
+    """Return whether the revert adds or changes a lifecycle rule that expires objects."""
+    before = _get_rules(live)
+    return any(rule not in before and _has_expiration(rule) for rule in _get_rules(desired))
+
+
+def _has_expiration(rule: Any) -> bool:
+    """Match fields such as ExpirationInDays, NoncurrentVersionExpiration and ExpiredObjectDeleteMarker."""
+    return any("Expir" in name for name in rule)
+
+
+def _get_rules(configuration: Any) -> list[Any]:
+    return get_list(configuration, "Rules")
+
+
+def _removes_notifications(desired: Any, live: Any) -> bool:
+    """Return whether a live notification is missing from the baseline."""
+    for name, entries in mapping_or_empty(live).items():
+        kept = mapping_or_empty(desired).get(name) or []
+        if any(entry not in kept for entry in list_or_empty(entries)):
+            return True
+    return False
+
+
+def _allows_acls(desired: Any, live: Any) -> bool:
+    """Return whether the desired ownership controls enable ACLs."""
+    return _get_rules(desired) != [{"ObjectOwnership": "BucketOwnerEnforced"}]
+
+
+def _disables_object_lock(desired: Any, live: Any) -> bool:
+    """Return whether the baseline has Object Lock disabled."""
+    return not (isinstance(desired, Mapping) and desired.get("ObjectLockEnabled"))
 
 
 BUCKET = ParentType(
@@ -213,9 +262,7 @@ BUCKET = ParentType(
             empty={"Rules": []},
             never_defaulted=True,
             write=writes.LIFECYCLE,
-            warn=RevertWarning(
-                "the restored lifecycle rules delete objects", bucket_warnings.adds_expiration
-            ),
+            warn=RevertWarning("the restored lifecycle rules delete objects", _adds_expiration),
             evidence=RECORDED,
         ),
         "LifecycleConfiguration.Rules": Prop(
@@ -258,7 +305,7 @@ BUCKET = ParentType(
             write=writes.NOTIFICATIONS,
             warn=RevertWarning(
                 "a removed notification is no longer sent",
-                bucket_warnings.removes_notifications,
+                _removes_notifications,
                 safeguard=CARRIES_TRAFFIC,
             ),
             controlled_by=custom_notifications.resolve_custom_notifications,
@@ -281,7 +328,7 @@ BUCKET = ParentType(
             empty={},
             write=writes.OBJECT_LOCK,
             unset=ABSENT,
-            refuse=RevertWarning("Object Lock cannot be disabled", bucket_warnings.disables_object_lock),
+            refuse=RevertWarning("Object Lock cannot be disabled", _disables_object_lock),
             warn="the default retention of new objects changes",
         ),
         "ObjectLockConfiguration.Rule.DefaultRetention.DefaultEventHold": Prop(if_declared=True),
@@ -291,7 +338,7 @@ BUCKET = ParentType(
             response_path="ownership",
             empty={"Rules": []},
             initial_value={"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]},
-            warn=RevertWarning("ACLs are enabled and can grant access", bucket_warnings.allows_acls),
+            warn=RevertWarning("ACLs are enabled and can grant access", _allows_acls),
             evidence=RECORDED,
         ),
         "OwnershipControls.Rules": Prop(write=writes.OWNERSHIP, remove=writes.DELETE_OWNERSHIP),
@@ -305,11 +352,11 @@ BUCKET = ParentType(
             refuse=RevertWarning(
                 "the expected values have no Block Public Access settings, and removing the live ones could "
                 "make the bucket public",
-                bucket_warnings.removes_public_access_block,
+                _removes_public_access_block,
             ),
             warn=RevertWarning(
                 "public access that is currently blocked becomes possible",
-                bucket_warnings.weakens_public_access_block,
+                _weakens_public_access_block,
             ),
             evidence=RECORDED,
         ),

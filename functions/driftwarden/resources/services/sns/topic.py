@@ -1,26 +1,20 @@
-"""Amazon SNS topics."""
+"""Amazon SNS topics.
+
+SNS stores a topic's `DeliveryStatusLogging` as flat attributes.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.core.model import ResourceState
-from driftwarden.resources.services.sns.children import (
-    CHATBOT_ENDPOINT,
-    TOPIC_CHILDREN,
-)
-from driftwarden.resources.services.sns.delivery_logging import (
-    read_delivery_status_logging,
-    set_delivery_logging,
-)
-from driftwarden.resources.spec.children import (
-    ParentType,
-)
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.sns.children import CHATBOT_ENDPOINT, TOPIC_CHILDREN
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, pick, tag_list
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import read_only_if
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sorting import sort_by
@@ -31,6 +25,9 @@ from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write, as_is
 
 NOT_FOUND: Final = ("NotFound", "NotFoundException")
+
+_LOGGED_PROTOCOLS: Final = ("Application", "Firehose", "HTTP", "Lambda", "SQS")
+_LOGGING_ATTRIBUTES: Final = ("SuccessFeedbackRoleArn", "SuccessFeedbackSampleRate", "FailureFeedbackRoleArn")
 
 
 def _convert_subscriptions(subscriptions: list[dict[str, Any]]) -> list[Any]:
@@ -48,7 +45,64 @@ _TOPIC_ATTRIBUTES = Write(
     body=RequestBody.ONE_PROPERTY_PER_REQUEST,
 )
 _DATA_PROTECTION_POLICY = Write("PutDataProtectionPolicy", {"ResourceArn": "{id}"})
-_DELIVERY_LOGGING = CustomWrite(set_delivery_logging, ("SetTopicAttributes",))
+
+
+def _read_delivery_status_logging(context: ResourceRead) -> list[dict[str, str]]:
+    """Group flat attributes such as `SQSSuccessFeedbackRoleArn` into one entry per protocol."""
+    spellings = _get_template_spellings(context)
+    entries = []
+    for protocol in _LOGGED_PROTOCOLS:
+        settings = {
+            attribute: context.get(f"main.{protocol}{attribute}") for attribute in _LOGGING_ATTRIBUTES
+        }
+        kept = {name: value for name, value in settings.items() if value is not ABSENT}
+        if kept:
+            entries.append({"Protocol": spellings.get(protocol.lower(), protocol), **kept})
+    return entries
+
+
+def _get_template_spellings(context: ResourceRead) -> dict[str, str]:
+    """Map each protocol to its template spelling: any case, and `http/s` or `https` for HTTP."""
+    spellings: dict[str, str] = {}
+    for entry in context.get("props.DeliveryStatusLogging", []):
+        protocol = entry.get("Protocol", "")
+        folded = protocol.lower()
+        if folded in {"http/s", "https"}:
+            folded = "http"
+        spellings.setdefault(folded, protocol)
+    return spellings
+
+
+def _set_delivery_logging(update: ResourceUpdate) -> None:
+    """Set the changed logging attributes. SNS rejects an empty sample rate, so 0 clears it."""
+    desired, live = map(_index_by_protocol, update.get_values("DeliveryStatusLogging"))
+    for protocol in sorted({*live, *desired}):
+        for attribute in _LOGGING_ATTRIBUTES:
+            unset_value = ""
+            if attribute.endswith("Rate"):
+                unset_value = "0"
+            old = live.get(protocol, {}).get(attribute, unset_value)
+            new = desired.get(protocol, {}).get(attribute, unset_value)
+            if old != new:
+                update.call(
+                    "SetTopicAttributes",
+                    {"TopicArn": update.id, "AttributeName": f"{protocol}{attribute}", "AttributeValue": new},
+                )
+
+
+def _index_by_protocol(entries: list[dict[str, str]] | None) -> dict[str, dict[str, str]]:
+    names = {protocol.lower(): protocol for protocol in _LOGGED_PROTOCOLS}
+    names |= {"http/s": "HTTP", "https": "HTTP"}
+
+    by_protocol = {}
+    for entry in entries or []:
+        settings = dict(entry)
+        spelling = settings.pop("Protocol")
+        by_protocol[names.get(spelling.lower(), spelling)] = settings
+    return by_protocol
+
+
+_DELIVERY_LOGGING = CustomWrite(_set_delivery_logging, ("SetTopicAttributes",))
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{id}"})
 
 
@@ -101,7 +155,7 @@ TOPIC = ParentType(
             warn="masking and blocking of sensitive data changes",
             evidence="PutDataProtectionPolicy reference",
         ),
-        "DeliveryStatusLogging": Prop(read=read_delivery_status_logging, write=_DELIVERY_LOGGING),
+        "DeliveryStatusLogging": Prop(read=_read_delivery_status_logging, write=_DELIVERY_LOGGING),
         "DisplayName": Prop(empty="", never_defaulted=True, write=_TOPIC_ATTRIBUTES, evidence=RECORDED),
         "FifoThroughputScope": Prop(
             read=read_only_if("FifoTopic", "true", "FifoThroughputScope", ""),

@@ -1,19 +1,21 @@
-"""Web ACLs, with their rule groups, IP sets and logging."""
+"""Web ACLs, with their rule groups, IP sets and logging.
+
+The nested statements of rules are converted from the API's format to CloudFormation's.
+"""
 
 from __future__ import annotations
 
 import re
-from base64 import b64decode
-from collections.abc import Iterator, Mapping
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState, SeverityLevel
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
-from driftwarden.resources.services.wafv2.statements import read_rules
 from driftwarden.resources.spec.attached_policies import build_optional_policy
 from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.converters import rename_fields, tag_list
 from driftwarden.resources.spec.dependencies import mutually_exclusive
 from driftwarden.resources.spec.identity import DeployedResource
 from driftwarden.resources.spec.prop import Prop
@@ -29,6 +31,11 @@ from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
 from driftwarden.resources.spec.watched import WatchedField
 
 _NEVER_DEFAULTED: Final = Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION)
+
+_StatementConverter = Callable[[Mapping[str, Any], Any], Any]
+
+_NESTED_STATEMENT_FIELDS: Final = ("Statement", "ScopeDownStatement")
+_ARN: Final = rename_fields({"ARN": "Arn"})
 
 
 def _parse_web_acl_arn(context: ResourceRead) -> Any:
@@ -132,6 +139,90 @@ _LOGGING = ChildCollection(
     removal="an investigation may need the logs",
 )
 
+
+def _read_rules(context: ResourceRead) -> list[dict[str, Any]]:
+    """Return the live rules. A search string gets the form that the rule at the same position declares."""
+    declared = context.get("props.Rules", [])
+    rules = []
+    for index, live_rule in enumerate(context.get("main.Rules", [])):
+        rule = dict(live_rule)
+        if "Statement" in rule:
+            declared_statement = get_path(declared, f"{index}.Statement")
+            rule["Statement"] = _convert_statement(rule["Statement"], declared_statement)
+        rules.append(rule)
+    return rules
+
+
+def _convert_statement(statement: Mapping[str, Any], declared: Any) -> dict[str, Any]:
+    """Convert a statement to CloudFormation's format. `declared` is its template counterpart."""
+    result = dict(statement)
+    for kind, body in statement.items():
+        if isinstance(body, Mapping):
+            convert: _StatementConverter = _CONVERTERS.get(kind, _convert_nested)
+            result[kind] = convert(body, get_path(declared, kind))
+    return result
+
+
+def _convert_nested(body: Mapping[str, Any], declared: Any) -> dict[str, Any]:
+    result = dict(body)
+    for name in _NESTED_STATEMENT_FIELDS:
+        if name in result:
+            result[name] = _convert_statement(result[name], get_path(declared, name))
+    if "Statements" in result:
+        result["Statements"] = [
+            _convert_statement(statement, get_path(declared, f"Statements.{index}"))
+            for index, statement in enumerate(result["Statements"])
+        ]
+    return result
+
+
+def _convert_reference(body: Mapping[str, Any], _: Any) -> Any:
+    return _ARN(body)
+
+
+def _convert_byte_match(body: Mapping[str, Any], declared: Any) -> dict[str, Any]:
+    """Convert the search bytes to text or base64, whichever the template uses."""
+    result = {name: value for name, value in body.items() if name != "SearchString"}
+    data = body.get("SearchString")
+    if data is None:
+        return result
+    return result | _convert_search_string(data, declared)
+
+
+def _convert_search_string(data: bytes, declared: Any) -> dict[str, str]:
+    encoded = get_path(declared, "SearchStringBase64")
+    plain = get_path(declared, "SearchString")
+    if isinstance(encoded, str):
+        if _decode_base64(encoded) == data:
+            return {"SearchStringBase64": encoded}
+        return {"SearchStringBase64": _encode_base64(data)}
+    if isinstance(plain, str) and plain.encode() == data:
+        return {"SearchString": plain}
+
+    try:
+        return {"SearchString": data.decode()}
+    except UnicodeDecodeError:
+        return {"SearchStringBase64": _encode_base64(data)}
+
+
+def _encode_base64(data: bytes) -> str:
+    return b64encode(data).decode("ascii")
+
+
+def _decode_base64(text: str) -> bytes | None:
+    try:
+        return b64decode(text)
+    except ValueError:
+        return None
+
+
+_CONVERTERS: Final[Mapping[str, _StatementConverter]] = {
+    "ByteMatchStatement": _convert_byte_match,
+    "IPSetReferenceStatement": _convert_reference,
+    "RegexPatternSetReferenceStatement": _convert_reference,
+    "RuleGroupReferenceStatement": _convert_reference,
+}
+
 WEB_ACL = ParentType(
     name="AWS::WAFv2::WebACL",
     reader_id=_build_web_acl_arn,
@@ -167,7 +258,7 @@ WEB_ACL = ParentType(
         "Name": Prop(),
         "OnSourceDDoSProtectionConfig": Prop(),
         "Rules": Prop(
-            read=read_rules,
+            read=_read_rules,
             kind=KeyedList(("Priority",)),
             owned_by=_match_shield_rule,
             evidence="Rule reference; AWS Shield Advanced, automatic application layer DDoS mitigation",

@@ -9,10 +9,10 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from functools import cached_property
 from operator import attrgetter
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
@@ -33,18 +33,23 @@ from driftwarden.scan.cloudtrail.attribution.confirmation import (
     rank_identities,
 )
 from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect, may_write
-from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, parse_write_event
+from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, get_resource_names, parse_write_event
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, is_invoked_by
 from driftwarden.scan.cloudtrail.attribution.queries import build_query
 from driftwarden.scan.cloudtrail.attribution.registrations import Revision, find_revision
-from driftwarden.scan.cloudtrail.attribution.resource_writes import (
-    LONG_SEARCH_PAGES,
-    get_deployment_time,
-    get_search_start,
-    list_resource_writes,
-)
 from driftwarden.scan.cloudtrail.attribution.written_values import get_declaration_or_empty
-from driftwarden.scan.cloudtrail.event_history import EVENT_RETENTION, EventHistory, EventHistoryError, Record
+from driftwarden.scan.cloudtrail.event_history import (
+    EVENT_RETENTION,
+    MAX_PAGES,
+    EventHistory,
+    EventHistoryError,
+    Record,
+)
+
+_READ_LAG: Final = timedelta(minutes=2)
+"""A scan can miss a write that is this recent. SQS documents up to 60 seconds (SetQueueAttributes)."""
+_LONG_SEARCH_PAGES: Final = 15
+"""A search that can go back for months, such as that of a first scan, gives up early."""
 
 
 class _Subject(NamedTuple):
@@ -127,7 +132,7 @@ class AuthorFinder:
 
     def _list_callers(self, subject: _Subject, query: AuthorQuery) -> list[Writer]:
         """Return the callers in the change events, which can arrive minutes before their records."""
-        start = max(get_search_start(self.state, query.after), get_deployment_time(self.state))
+        start = max(_get_search_start(self.state, query.after), _get_deployment_time(self.state))
         callers = []
         for event in self.triggers.get(subject.logical_id, ()):
             resource = self.state.records.get(subject.logical_id)
@@ -180,7 +185,7 @@ class AuthorFinder:
     ) -> Author:
         resource = self.state.records[subject.logical_id]
         declaration = get_declaration_or_empty(resource.resource_type)
-        records, is_complete = list_resource_writes(
+        records, is_complete = _list_resource_writes(
             self.events, self.state, subject.logical_id, (query.after, until), skips_latest=skips_latest
         )
 
@@ -228,7 +233,7 @@ class AuthorFinder:
                 self.state.ref.region,
                 (shift_timestamp(query.seen_at, -EVENT_RETENTION), shift_timestamp(query.seen_at)),
                 names=[revision.name],
-                max_pages=LONG_SEARCH_PAGES,
+                max_pages=_LONG_SEARCH_PAGES,
             )
             own = revision.find_registration(older)
         if own is None:
@@ -237,7 +242,7 @@ class AuthorFinder:
 
     def _is_deploy(self, record: Record, resource: ResourceState, path: Path) -> bool:
         """Return whether a write is part of the stack's last deploy, or of one before it."""
-        if get_field(record, "eventTime") > get_deployment_time(self.state):
+        if get_field(record, "eventTime") > _get_deployment_time(self.state):
             return False
         if is_invoked_by(record, "cloudformation"):
             return True
@@ -251,7 +256,7 @@ class AuthorFinder:
         """Return whether the search reaches a time without the value. An update of a stack can keep drift."""
         start = query.after
         if not start and self.state.origin.is_first_deployment:
-            start = get_deployment_time(self.state)
+            start = _get_deployment_time(self.state)
         return bool(start) and not has_elapsed(start, self.now, EVENT_RETENTION)
 
     def _to_writer(self, event: WriteEvent) -> Writer:
@@ -321,3 +326,44 @@ class AuthorCache:
                 finder = self._create_finder(state)
                 self._finders[state.ref] = finder
             return finder.find(finding)
+
+
+def _list_resource_writes(
+    events: EventHistory, state: StackState, logical_id: str, times: tuple[str, str], *, skips_latest: bool
+) -> tuple[list[Record], bool]:
+    """Call `EventHistory.list_writes` for the time in which a resource was edited.
+
+    Args:
+        events: The event history of the stack's account.
+        state: The stack.
+        logical_id: The resource.
+        times: The start of the last scan that did not show the edit, or "", and the end of one that did.
+        skips_latest: See `EventHistory.list_writes`.
+    """
+    since, until = times
+    resource = state.records[logical_id]
+    max_pages = MAX_PAGES
+    if not since:
+        max_pages = _LONG_SEARCH_PAGES
+    return events.list_writes(
+        resource.resource_type,
+        state.ref.region,
+        (_get_search_start(state, since), shift_timestamp(until)),
+        names=get_resource_names(resource.physical_id),
+        max_pages=max_pages,
+        skips_latest=skips_latest,
+    )
+
+
+def _get_deployment_time(state: StackState) -> str:
+    """Return when a stack was last deployed (ISO 8601), or "" if that is unknown."""
+    if not state.origin.last_modified:
+        return ""
+    return shift_timestamp(state.origin.last_modified, timedelta(0))
+
+
+def _get_search_start(state: StackState, since: str) -> str:
+    """Return the earliest time of an edit that the scan at `since` did not show. "" means no such scan."""
+    if since:
+        return shift_timestamp(since, -_READ_LAG)
+    return _get_deployment_time(state)

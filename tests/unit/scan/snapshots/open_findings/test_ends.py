@@ -11,7 +11,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.model import ABSENT, Outcome
 from driftwarden.findings.model import FindingEnd, FindingState
-from driftwarden.scan.snapshots.open_findings.ends import (
+from driftwarden.scan.snapshots.open_findings.decision import (
     describe_end,
     end_unread,
     end_without_value,
