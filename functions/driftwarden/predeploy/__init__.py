@@ -4,7 +4,7 @@
 
 1. `assembly.py` or `change_sets.py` reads what the deployment would send.
 2. A scan finds the manual edits of the deployed stacks.
-3. `deployment.py`, `update.py` and `resource_changes.py` work out what the deployment does to each resource.
+3. `deployment.py` and `resource_changes.py` work out what the deployment does to each resource.
 4. `verdicts.py` decides what that means for each edit.
 5. `check.py` masks the secrets, and `formats.py` renders the result.
 """

@@ -1,28 +1,165 @@
-"""The updates of all stacks that are deployed together, which can refer to each other.
+"""Evaluate the new templates of the stacks that are deployed together, which can refer to each other.
 
 For example, a nested stack gets its parameters from its parent's new template, and the parent can read the
 nested stack's new outputs.
+
+Changes spread through references. For example, a new `QueueName` replaces a queue. `!GetAtt Queue.Arn` then
+evaluates to the token `NEW_VALUE`, so the policy that contains it is updated too. If the queue only may be
+replaced, the ARN is a token from `mark_undetermined`, and that property of the policy is undetermined.
+
+A "token" is a placeholder text for an unknown value. `NEW_VALUE` certainly differs from the deployed value.
+"Undetermined" means that it is not even known whether the value changes.
+
+A nested stack's template, tags and parameters come from the new properties of the parent's
+`AWS::CloudFormation::Stack` resource.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, Final
 
+from driftwarden.compare.canonical.tags import normalize_tags
 from driftwarden.core.errors import StateError, StateUnreadable, ValueUnavailable
-from driftwarden.core.model import Properties, StackRef, StackState
+from driftwarden.core.formatting.names import format_untrusted
+from driftwarden.core.model import ABSENT, Properties, ResourceState, StackRef, StackState
+from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.keep.changes import WHOLE_RESOURCE, Action, ResourceChange
+from driftwarden.keep.next_values import NEW_VALUE, mark_new, mark_undetermined
+from driftwarden.predeploy.comparison import UNCHANGED, TemplateComparer
 from driftwarden.predeploy.deployed import AccountAccess, DeployedStack
 from driftwarden.predeploy.deployed_cdkd import CdkdStack
 from driftwarden.predeploy.deployed_cloudformation import CloudFormationStack
-from driftwarden.predeploy.nested_stacks import describe_nested
 from driftwarden.predeploy.new_stack import NewStack
-from driftwarden.predeploy.update import StackUpdate
+from driftwarden.predeploy.parameters import create_evaluator
+from driftwarden.predeploy.resource_changes import ResourceChanges
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.store import StateStore
+from driftwarden.state.template.evaluator import REF_ATTRIBUTE
+from driftwarden.state.template.parser import Template
 from driftwarden.state.template.resolver import limit_recursion
 from driftwarden.state.template.stack_outputs import OutputReference
+from driftwarden.state.template.unknowns import collapse, has_secret
+
+_HASHED_FILE: Final = re.compile(r"/[^/]*[0-9a-f]{32}[^/]*$")
+"""The CDK, SAM and `aws cloudformation package` name an uploaded template after its content."""
+
+
+class StackUpdate:
+    """The update of one deployed stack. `resources` has the change of each resource. Not thread-safe.
+
+    Args:
+        new: What the deployment sends.
+        deployed: The stack as it is.
+        deployment: Has the live properties, and answers references to other stacks.
+
+    Raises:
+        StateUnreadable: The template cannot be evaluated. The methods can raise it too.
+    """
+
+    def __init__(self, new: NewStack, deployed: DeployedStack, deployment: PlannedDeploy) -> None:
+        self.new = new
+        self.deployed = deployed
+        self.template = _select_template(new, deployed)
+        self._deployment = deployment
+        self._state = deployed.state
+        self._reasons = deployed.access.reasons
+
+        self._evaluator = create_evaluator(
+            self.template,
+            new,
+            deployed,
+            get_attribute=self._get_attribute,
+            get_export=lambda name: deployment.get_export(deployed, name),
+            functions={"Fn::GetAZs": deployed.list_zones, "Fn::GetStackOutput": self._get_stack_output},
+        )
+        self._comparer = TemplateComparer(deployed, self._evaluator)
+        self.resources = ResourceChanges(new, deployed, self._evaluator, deployment.live[deployed.state.ref])
+
+    def get_output(self, name: str) -> Any:
+        """Return the value that an output will have. Raises `ValueUnavailable` if it is not declared."""
+        expression = get_value(self.template.outputs, (name, "Value"))
+        if expression is ABSENT:
+            raise ValueUnavailable("the new template has no such output")
+        if self.deployed.evaluator is None:
+            return self._evaluator.evaluate(expression)
+
+        previous = get_value(self.deployed.evaluator.template.outputs, (name, "Value"))
+        comparison = self._comparer.compare_expressions(previous, expression)
+        if comparison == UNCHANGED:
+            return self.deployed.get_output(name)
+        if comparison.is_changed:
+            return mark_new(self._evaluator.evaluate(expression))
+        return mark_undetermined(self._reasons, f"output {name}", comparison.undetermined_reason)
+
+    def find_export(self, name: str) -> str | None:
+        """Return the name of the output that is exported as `name`, if there is one."""
+        for output_name, output in self.template.outputs.items():
+            if self._evaluator.evaluate(get_value(output, ("Export", "Name"))) == name:
+                return output_name
+        return None
+
+    def _get_attribute(self, logical_id: str, name: str) -> Any:
+        """Return the value that an attribute will have, or the `Ref` for `REF_ATTRIBUTE`."""
+        change = self.resources.get_change(logical_id)
+        if change.record is None:
+            raise ValueUnavailable("the stack has no such resource")
+        if change.action in (Action.CREATE, Action.REPLACE):
+            return NEW_VALUE
+        if change.record.resource_type == NESTED_STACK_TYPE and name.startswith("Outputs."):
+            return self._get_nested_output(logical_id, name.removeprefix("Outputs."))
+        if change.may_replace:
+            return mark_undetermined(self._reasons, logical_id, "the deploy may replace that resource")
+        if name == REF_ATTRIBUTE or not _may_change_attribute(change, change.record, name):
+            return self.deployed.get_attribute(logical_id, name)
+        return self._predict_attribute(change, change.record, name)
+
+    def _predict_attribute(self, change: ResourceChange, record: ResourceState, name: str) -> Any:
+        """Return the value of an attribute that an update without replacement may change."""
+        if name in record.properties:
+            return mark_new(change.evaluated_properties[name])
+        if change.paths and name.startswith("Latest"):  # Such as `LatestVersionNumber`.
+            return NEW_VALUE
+        subject = f"{record.logical_id}.{name}"
+        return mark_undetermined(self._reasons, subject, "the deploy updates that resource")
+
+    def _get_nested_output(self, logical_id: str, name: str) -> Any:
+        ref = replace(self._state.ref, name=f"{self._state.ref.name}~{logical_id}")
+        try:
+            return self._deployment.get_update(ref).get_output(name)
+        except (StateError, ValueUnavailable) as error:
+            return mark_undetermined(self._reasons, f"output {name} of {logical_id}", error)
+
+    def _get_stack_output(self, arguments: Any) -> Any:
+        reference = OutputReference.parse(arguments, self.deployed.inputs.pseudo_parameters)
+        try:
+            return self._deployment.get_stack_output(self.deployed, reference)
+        except (StateError, ValueUnavailable) as error:
+            return mark_undetermined(self._reasons, reference.label, error)
+
+
+def _select_template(new: NewStack, deployed: DeployedStack) -> Template:
+    if new.template is None:
+        if deployed.evaluator is None:
+            raise StateUnreadable("The stack's template is not a local file.")
+        return deployed.evaluator.template
+
+    if not new.change_set and new.template.has_macros:
+        message = "The new template has a transform or module, which only CloudFormation can expand."
+        if not deployed.is_cdkd:
+            message += " Create a change set, and check it with --change-set."
+        raise StateUnreadable(message)
+    return new.template
+
+
+def _may_change_attribute(change: ResourceChange, record: ResourceState, name: str) -> bool:
+    """Return whether an update may change an attribute. One that is also a property changes with it."""
+    if name in record.properties:
+        return overlaps((name,), (*change.paths, *change.undetermined))
+    return change.can_change_attribute(record.resource_type, name)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,7 +202,7 @@ class PlannedDeploy:
                 new = self.roots[ref]
             else:
                 parent, logical_id = _split(ref)
-                new = describe_nested(self.get_update(parent), logical_id, deployed)
+                new = _describe_nested(self.get_update(parent), logical_id, deployed)
             self._updates[ref] = StackUpdate(new, deployed, self)
         return self._updates[ref]
 
@@ -136,3 +273,75 @@ def _wrap_deployed_state(state: StackState, access: AccountAccess) -> DeployedSt
     if isinstance(access.source, StateStore):
         return CdkdStack(state, access, access.source)
     raise TypeError(access.source.kind)
+
+
+def _describe_nested(parent: StackUpdate, logical_id: str, child: DeployedStack) -> NewStack:
+    """Return what the deployment sends to a nested stack that remains in its parent.
+
+    Raises:
+        StateUnreadable: The nested stack's new template is not available.
+    """
+    change = parent.resources.get_change(logical_id)
+    properties = change.evaluated_properties
+
+    url = str(get_value(properties, ("TemplateURL",)))
+    nested = _find_template(parent.new, logical_id, url, change)
+    if nested.change_set:
+        return replace(nested, secret_parameters=child.inputs.secret_parameters)
+
+    if parent.resources.has_new_stack_tags or _may_change(change, "Tags"):
+        normalized = normalize_tags(get_value(properties, ("Tags",))) or {}
+        own_tags = {key: value for key, (value, _) in normalized.items()}
+        tags: Mapping[str, str] | None = {**parent.resources.stack_tags, **own_tags}
+    else:
+        tags = nested.tags
+    passed = _get_passed_parameters(properties, child)
+    return _with_parameters(replace(nested, tags=tags), passed, change, child)
+
+
+def _find_template(parent: NewStack, logical_id: str, url: str, change: ResourceChange) -> NewStack:
+    """Return the nested stack with its new template, or else reuse the deployed one if it is the same."""
+    nested = parent.find_nested(logical_id, url)
+    if nested is not None:
+        return nested
+    has_same_template = not _may_change(change, "TemplateURL") and _HASHED_FILE.search(url)
+    if not has_same_template:
+        raise StateUnreadable(f"The template of {format_untrusted(logical_id)} is not a local file.")
+    return NewStack()  # Without a template, the deployed one is used again.
+
+
+def _may_change(change: ResourceChange, property_name: str) -> bool:
+    return overlaps((property_name,), (*change.paths, *change.undetermined))
+
+
+def _get_passed_parameters(properties: Any, child: DeployedStack) -> Mapping[str, Any]:
+    passed = get_value(properties, ("Parameters",))
+    if passed is ABSENT:
+        return {}
+    if isinstance(passed, Mapping):
+        return passed
+    # The whole map is unknown, so each deployed parameter gets an unknown value.
+    return dict.fromkeys(child.inputs.parameters, collapse(passed))
+
+
+def _with_parameters(
+    nested: NewStack, passed: Mapping[str, Any], change: ResourceChange, child: DeployedStack
+) -> NewStack:
+    """Return a copy in which each passed parameter is either given a value or keeps its deployed one."""
+    deployed_values = child.inputs.parameters
+    given = {}
+    kept = {}
+    for name, value in passed.items():
+        path = ("Parameters", name)
+        reasons = [reason for other, reason in change.undetermined.items() if overlaps(path, [other])]
+        if overlaps(path, change.paths):
+            given[name] = mark_new(value)
+        elif reasons:
+            given[name] = mark_undetermined(child.access.reasons, f"parameter {name}", reasons[0])
+        elif name in deployed_values and "?" not in deployed_values[name]:
+            kept[name] = deployed_values[name]
+        else:  # The deployed value is not recorded, or may have `?` for a non-ASCII character.
+            given[name] = value
+
+    secret = frozenset(name for name, value in passed.items() if has_secret(value))
+    return replace(nested, parameters=given, kept_parameters=kept, secret_parameters=secret)
