@@ -28,7 +28,7 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
+from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.core.model import ABSENT, LiveResource, Outcome, ResourceState
 from driftwarden.core.property_paths import get_value, iter_leaves, replace_value
 from driftwarden.resources import registry

@@ -11,6 +11,6 @@ Start at `comparison.py`. The modules use these terms:
 from __future__ import annotations
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.context import ComparisonContext, ComparisonResult
+from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
 
 __all__ = ["ComparisonContext", "ComparisonResult", "compare"]

@@ -1,8 +1,8 @@
 """Entry point for comparing one resource.
 
-1. Expect the values that controllers, such as a schedule, have set (`controllers.py`).
-2. Compare each property (`differ.py`), and look for undeclared values (`undeclared.py`).
-3. Drop the differences that other stacks declare (`ownership.py`).
+1. Expect the values that controllers, such as a schedule, have set (`owners/controllers.py`).
+2. Compare each property (`differ/walk.py`), and look for undeclared values (`differ/undeclared.py`).
+3. Drop the differences that other stacks declare (`owners/ownership.py`).
 """
 
 from __future__ import annotations
@@ -12,15 +12,15 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from driftwarden.compare.blocks import is_empty
-from driftwarden.compare.context import ComparisonContext, ComparisonResult
-from driftwarden.compare.controllers import apply_controllers
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.explain import PathDecision, record_decision, record_decisions
-from driftwarden.compare.ownership import apply_ownership
-from driftwarden.compare.stored_forms import get_alternate_value
-from driftwarden.compare.template import mark_unknown_values
-from driftwarden.compare.undeclared import diff_undeclared, find_undeclared
+from driftwarden.compare.declared.template import mark_unknown_values
+from driftwarden.compare.differ.stored_forms import get_alternate_value
+from driftwarden.compare.differ.undeclared import diff_undeclared, find_undeclared
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.owners.controllers import apply_controllers
+from driftwarden.compare.owners.ownership import apply_ownership
+from driftwarden.compare.rules.blocks import is_empty
+from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
+from driftwarden.compare.rules.explain import PathDecision, record_decision, record_decisions
 from driftwarden.core.answer import NO, YES
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, ForeignResource, OtherStacks, ResourceState

@@ -15,11 +15,12 @@ from functools import cache
 from itertools import chain, takewhile
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from driftwarden.compare.blocks import is_disabled, is_empty, is_false_or_empty
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.compare.name_rules import DEPLOY_INPUT
-from driftwarden.compare.rules import PropertyContext, get_record_context, to_wildcard_path
-from driftwarden.compare.template import is_declared
+from driftwarden.compare.declared.template import is_declared
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.blocks import is_disabled, is_empty, is_false_or_empty
+from driftwarden.compare.rules.name_rules import DEPLOY_INPUT
+from driftwarden.compare.rules.properties import get_record_context, to_wildcard_path
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.core.property_paths import is_within, overlaps

@@ -11,10 +11,10 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from driftwarden.compare.canonical.unordered import find_unmatched
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import has_elements, index_elements, is_reordered
+from driftwarden.compare.differ.undeclared import UndeclaredFinder
+from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.undeclared import UndeclaredFinder
+from driftwarden.compare.rules.elements import has_elements, index_elements, is_reordered
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind

@@ -9,11 +9,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.context import ComparisonContext, ComparisonResult
-from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.element_differences import split_difference
-from driftwarden.compare.explain import PathDecision
-from driftwarden.compare.ownership import add_element_owner, describe_owners, has_secret_declaration
+from driftwarden.compare.owners.ownership import add_element_owner, describe_owners, has_secret_declaration
+from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
+from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Suppression, SuppressionKind
 from driftwarden.core.model import Path, Properties, ResourceState

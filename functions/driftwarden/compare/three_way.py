@@ -13,14 +13,15 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.blocks import is_false_or_empty
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.rules import PropertyContext, get_record_context, get_root_context
-from driftwarden.compare.template import mark_unknown_values
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.declared.template import mark_unknown_values
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.blocks import is_false_or_empty
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.compare.rules.properties import get_record_context
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, iter_nodes

@@ -10,14 +10,14 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.controllers import apply_controllers
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import get_property, index_elements, unwrap_pair
+from driftwarden.compare.declared.template import mark_unknown_values
+from driftwarden.compare.differ.undeclared import is_renamed_field
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.owners.controllers import apply_controllers
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.compare.rules.elements import get_property, index_elements, unwrap_pair
 from driftwarden.compare.severity.unsafe import is_unsafe_value
-from driftwarden.compare.template import mark_unknown_values
-from driftwarden.compare.undeclared import is_renamed_field
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState

@@ -17,7 +17,7 @@ from driftwarden.core.stacks import StackRef as StackRef  # noqa: PLC0414
 from driftwarden.core.stacks import StateOrigin as StateOrigin  # noqa: PLC0414
 
 Path: TypeAlias = tuple[str | int, ...]
-"""A property path, as map keys, element keys (see `compare/elements.py`) and list indexes."""
+"""A property path, as map keys, element keys (see `compare/rules/elements.py`) and list indexes."""
 
 Properties: TypeAlias = Mapping[str, Any]
 

@@ -17,7 +17,7 @@ from itertools import takewhile
 from typing import Any, Final
 
 from driftwarden.compare.coverage import is_editable
-from driftwarden.compare.rules import to_wildcard_path
+from driftwarden.compare.rules.properties import to_wildcard_path
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.names import join_names

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
+from driftwarden.compare.owners.other_stacks import find_foreign_attachments
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.findings.evidence import ScanEvidence

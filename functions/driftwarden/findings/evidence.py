@@ -12,7 +12,7 @@ from datetime import timedelta
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare.path_index import PathIndex
+from driftwarden.compare.rules.path_index import PathIndex
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, GapCause, ResourceResult
 from driftwarden.core.formatting.paths import parse_path

@@ -14,7 +14,7 @@ from pathlib import Path as FilePath
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.elements import get_element, replace_element
+from driftwarden.compare.rules.elements import get_element, replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState

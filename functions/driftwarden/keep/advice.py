@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.elements import get_property, has_elements, has_pairs, is_list_element
+from driftwarden.compare.rules.elements import get_property, has_elements, has_pairs, is_list_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path

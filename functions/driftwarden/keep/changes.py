@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Any, Final
 
-from driftwarden.compare.elements import get_property
+from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.model import Path, ResourceState, SourceKind
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath, get_schema

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
-from driftwarden.compare.elements import get_element, get_property
-from driftwarden.compare.template_validation import list_template_violations
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.declared.template_validation import list_template_violations
+from driftwarden.compare.rules.elements import get_element, get_property
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, SourceKind

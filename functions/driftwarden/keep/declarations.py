@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from driftwarden.compare.lossy_text import restore_text
+from driftwarden.compare.declared.lossy_text import restore_text
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.keep.next_values import NEW_VALUE

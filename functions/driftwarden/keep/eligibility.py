@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
-from driftwarden.compare.elements import get_property, has_unordered_elements
+from driftwarden.compare.rules.elements import get_property, has_unordered_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from driftwarden.compare.elements import get_element, iter_differing_elements
+from driftwarden.compare.rules.elements import get_element, iter_differing_elements
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import overlaps

@@ -11,10 +11,10 @@ from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import has_unordered_elements
+from driftwarden.compare.differ.undeclared import UndeclaredFinder
+from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.undeclared import UndeclaredFinder
+from driftwarden.compare.rules.elements import has_unordered_elements
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.core.unknown_values import is_hidden

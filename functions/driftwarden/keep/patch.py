@@ -15,7 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from driftwarden.compare.elements import get_element, iter_differing_elements, unwrap_pair
+from driftwarden.compare.rules.elements import get_element, iter_differing_elements, unwrap_pair
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value

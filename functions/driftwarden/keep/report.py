@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final
 
-from driftwarden.compare.elements import get_element
+from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.redacted import NO_VALUE, Redacted

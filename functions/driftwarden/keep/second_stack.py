@@ -11,7 +11,7 @@ from collections import Counter
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.compare.lossy_text import decode_base64_text
+from driftwarden.compare.declared.lossy_text import decode_base64_text
 from driftwarden.core.property_paths import iter_fields, iter_strings
 from driftwarden.core.unknown_values import UNKNOWN_PATTERN
 from driftwarden.keep.draft import TemplateDraft

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.elements import get_element, get_property, has_pairs, unwrap_pair
+from driftwarden.compare.rules.elements import get_element, get_property, has_pairs, unwrap_pair
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.exit_codes import get_not_compared_cause

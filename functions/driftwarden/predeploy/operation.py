@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from driftwarden.compare.elements import get_element
-from driftwarden.compare.rules import get_record_context
+from driftwarden.compare.rules.elements import get_element
+from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source

@@ -11,8 +11,8 @@ from dataclasses import replace
 from enum import Enum, auto
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.children import ChildMatcher
-from driftwarden.compare.foreign_values import check_child
+from driftwarden.compare.owners.children import ChildMatcher
+from driftwarden.compare.owners.foreign_values import check_child
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import SuppressionKind

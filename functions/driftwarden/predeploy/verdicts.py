@@ -15,9 +15,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
-from driftwarden.compare.elements import get_property, has_elements
-from driftwarden.compare.siblings.owned import list_owning_siblings
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.differ.sibling_values import list_owning_siblings
+from driftwarden.compare.rules.elements import get_property, has_elements
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.names import join_names

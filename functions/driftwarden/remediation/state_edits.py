@@ -9,12 +9,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import (
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules.elements import (
     get_property,
     replace_element,
 )
-from driftwarden.compare.rules import get_record_context, get_root_context
+from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.safe_json import to_json_value

@@ -7,15 +7,15 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.string_rules import get_value_kind
+from driftwarden.compare.rules.explain import PathDecision, Verdict
+from driftwarden.compare.values.string_rules import get_value_kind
 from driftwarden.core.redacted import PrintedPath
 from driftwarden.resources.registry import find_source_file, get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 
 _SCHEMA: Final = "the registry schema"
-_VALUE_RULES_ORIGIN: Final = "compare/values.py"
+_VALUE_RULES_ORIGIN: Final = "compare/values/equivalence.py"
 """The `PathDecision.origin` of the rules about single values, such as that "5" equals 5."""
 
 
@@ -87,7 +87,7 @@ def _locate_general_rule(prop: PropertyContext, decision: PathDecision) -> str:
     if get_value_kind(prop):
         if shape.is_resource_reference or shape.format:
             return _SCHEMA
-        return "compare/name_rules.py"
+        return "compare/rules/name_rules.py"
     if decision.origin == _VALUE_RULES_ORIGIN:
         return decision.origin
     if prop.read_only or prop.create_only or shape.unordered or shape.has_default():

@@ -11,7 +11,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.elements import get_property, index_elements
+from driftwarden.compare.rules.elements import get_property, index_elements
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.resources.registry import get_declaration

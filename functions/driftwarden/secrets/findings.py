@@ -6,7 +6,7 @@ import re
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare.elements import (
+from driftwarden.compare.rules.elements import (
     get_element_key,
     get_property,
     has_pairs,

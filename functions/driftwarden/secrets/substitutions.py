@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import apply_substitutions
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.secrets.aliases import casefold_path, get_ignoring_case
 from driftwarden.secrets.embedded import parse_json_document

@@ -14,7 +14,7 @@ from typing import Any, Final, Literal, TypeAlias
 
 from pydantic import Field
 
-from driftwarden.compare.elements import get_property, has_elements
+from driftwarden.compare.rules.elements import get_property, has_elements
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.json_model import Timestamp

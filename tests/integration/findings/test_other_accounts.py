@@ -81,7 +81,7 @@ def watched(monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest) -> 
 def report_whole_lists() -> Iterator[None]:
     """Report `Layers` as one finding, as release 0.6.0 did."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("driftwarden.compare.elements.has_elements", lambda _: False)
+        patch.setattr("driftwarden.compare.rules.elements.has_elements", lambda _: False)
         yield
 
 

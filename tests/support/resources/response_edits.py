@@ -20,7 +20,7 @@ from botocore.model import ListShape, MapShape, OperationModel, Shape, Structure
 
 from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.elements import get_property
+from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.findings import DriftPolicy
 from driftwarden.core.model import (
     ABSENT,

@@ -10,7 +10,7 @@ from unittest.mock import patch
 
 from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.elements import replace_element
+from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Finding, StackReport
 from driftwarden.core.formatting.paths import format_path

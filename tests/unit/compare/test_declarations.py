@@ -7,9 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import name_rules
-from driftwarden.compare.list_order import ID_LIST_FORMATS
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.differ.list_order import ID_LIST_FORMATS
+from driftwarden.compare.rules import PropertyContext, get_root_context, name_rules
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.schema import get_schema, list_known_types

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.children import ChildMatcher
+from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.resources.registry import find_parent_type
 from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
 from tests.support.compare.records import build_record

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.compare.elements import to_plain_text
+from driftwarden.compare.rules.elements import to_plain_text
 from driftwarden.compare.severity.grants import classify_first_policy, classify_policies
 from driftwarden.compare.severity.managed_policies import classify_managed_policies
 from driftwarden.compare.severity.policies import Statement, extract_statements, is_allow

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.elements import to_plain_text
+from driftwarden.compare.rules.elements import to_plain_text
 from driftwarden.compare.severity.policies import (
     Statement,
     extract_statements,

@@ -12,8 +12,9 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.compare.elements import to_plain_text
-from driftwarden.compare.rules import to_wildcard_path
+from driftwarden.compare.rules.elements import to_plain_text
+from driftwarden.compare.rules.properties import to_wildcard_path
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.compare.severity.access_changes import classify_access_change
 from driftwarden.compare.severity.access_tags import iter_access_tags
 from driftwarden.compare.severity.accounts import escalate_foreign_account, list_lowering_accounts
@@ -23,7 +24,6 @@ from driftwarden.compare.severity.preparation import expand_to_policy, expand_to
 from driftwarden.compare.severity.rule import filter_controls
 from driftwarden.compare.severity.rules import get_rules_for_path, get_severity_rules
 from driftwarden.compare.severity.values import LABELS, is_unset
-from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, Severity, SeverityLevel

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.elements import get_property, is_list_element, to_plain_text, unwrap_pair
+from driftwarden.compare.rules.elements import get_property, is_list_element, to_plain_text, unwrap_pair
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import get_value, replace_value

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from driftwarden.compare.elements import get_element, replace_element
+from driftwarden.compare.rules.elements import get_element, replace_element
 from driftwarden.core.answer import YES, Answer
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, UNKNOWN, Path

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.elements import get_element
+from driftwarden.compare.rules.elements import get_element
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind

@@ -9,9 +9,9 @@ from typing import Any
 import orjson
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
-from driftwarden.compare.siblings.autoscaling import get_autoscaled_paths
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.differ.autoscaling import get_autoscaled_paths
+from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value

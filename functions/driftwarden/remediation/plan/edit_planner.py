@@ -12,9 +12,9 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.elements import get_property, has_elements
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.compare.rules.elements import get_property, has_elements
 from driftwarden.compare.severity.values import parse_number
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference

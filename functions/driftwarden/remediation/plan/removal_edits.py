@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from driftwarden.compare.elements import replace_element
+from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.model import ABSENT, Path, Properties
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.remediation.write.desired import DesiredProperties

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
-from driftwarden.compare.controllers import apply_controllers
+from driftwarden.compare.owners.controllers import apply_controllers
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, ResourceResult
 from driftwarden.core.formatting.paths import format_path

@@ -14,8 +14,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final, TypeAlias, TypeGuard
 
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import get_element
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateError, log_internal_error
 from driftwarden.core.model import ABSENT, LiveResource, Path, Properties, ResourceState

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.compare.elements import get_element, get_property, has_pairs
+from driftwarden.compare.rules.elements import get_element, get_property, has_pairs
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT, UNKNOWN, Path

@@ -12,10 +12,10 @@ from typing import Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from driftwarden.compare.children import ChildMatcher
-from driftwarden.compare.elements import get_property, replace_element
+from driftwarden.compare.differ.sibling_values import list_owning_siblings, list_shared_lists
+from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.siblings.owned import list_owning_siblings, list_shared_lists
+from driftwarden.compare.rules.elements import get_property, replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, SeverityLevel

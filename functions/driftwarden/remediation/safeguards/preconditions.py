@@ -12,8 +12,8 @@ from typing import Any
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON, find_gaps
-from driftwarden.compare.siblings.autoscaling import get_autoscaled_paths, is_element_scaled
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.differ.autoscaling import get_autoscaled_paths, is_element_scaled
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import TypeAlias
 
-from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Path
 from driftwarden.core.property_paths import overlaps

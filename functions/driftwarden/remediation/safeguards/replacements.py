@@ -17,12 +17,12 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
-from driftwarden.compare.children import ChildMatcher
-from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.elements import get_property
+from driftwarden.compare.differ.sibling_values import list_owning_siblings
+from driftwarden.compare.owners.children import ChildMatcher
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.compare.rules.elements import get_property
 from driftwarden.compare.severity.policies import extract_statements
 from driftwarden.compare.severity.policy_scope import find_uncovered
-from driftwarden.compare.siblings.owned import list_owning_siblings
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.remediation.model.items import ItemKey, PlanItem

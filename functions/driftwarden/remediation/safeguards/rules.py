@@ -12,8 +12,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare.elements import replace_element, unwrap_pair
-from driftwarden.compare.lossy_text import may_be_damaged
+from driftwarden.compare.declared.lossy_text import may_be_damaged
+from driftwarden.compare.rules.elements import replace_element, unwrap_pair
 from driftwarden.compare.severity.policies import extract_statements, is_allow
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.duplicate_declarations import declares_value, find_duplicate_declarations
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.owners.duplicate_declarations import declares_value, find_duplicate_declarations
 from driftwarden.core.model import ForeignResource, Properties, ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.desired import DesiredProperties

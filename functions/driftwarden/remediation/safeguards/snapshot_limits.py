@@ -11,8 +11,8 @@ from itertools import zip_longest
 from typing import Any
 
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.elements import has_unordered_elements, unwrap_pair
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.elements import has_unordered_elements, unwrap_pair
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
 from driftwarden.remediation.write.update import is_unset

@@ -13,9 +13,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare.elements import replace_element
+from driftwarden.compare.declared.stack_tags import add_stack_tags
 from driftwarden.compare.rules import get_root_context
-from driftwarden.compare.stack_tags import add_stack_tags
+from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import format_excerpt

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from driftwarden.compare.elements import get_element, get_property, has_elements, replace_element
+from driftwarden.compare.rules.elements import get_element, get_property, has_elements, replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT

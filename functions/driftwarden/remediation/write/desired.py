@@ -13,12 +13,12 @@ from typing import Any
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.controllers import apply_controllers
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import replace_element
-from driftwarden.compare.siblings.preserve import preserve_foreign_values
-from driftwarden.compare.siblings.shared_property import list_shared_properties
-from driftwarden.compare.template import mark_unknown_values
+from driftwarden.compare.declared.template import mark_unknown_values
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.owners.controllers import apply_controllers
+from driftwarden.compare.owners.preserve import preserve_foreign_values
+from driftwarden.compare.owners.shared_property import list_shared_properties
+from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.unordered import find_unmatched
-from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.keyed_lists import KEY_FIELDS
 from driftwarden.core.model import ABSENT, UNKNOWN

@@ -13,8 +13,8 @@ from typing import Any
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import (
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules.elements import (
     get_element,
     get_property,
     has_elements,
@@ -22,7 +22,7 @@ from driftwarden.compare.elements import (
     iter_differing_elements,
     replace_element,
 )
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path

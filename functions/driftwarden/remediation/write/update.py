@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported, UpdateWithheld
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import index_by

@@ -15,10 +15,10 @@ from typing import Any
 
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.objects import selects_other_variant
+from driftwarden.compare.declared.template import mark_unknown_values
+from driftwarden.compare.differ.objects import selects_other_variant
+from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.template import mark_unknown_values
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
 from driftwarden.remediation.write.element_matching import find_live_element, replace_masks_with_unknown

@@ -16,17 +16,17 @@ from typing import Any
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.child_definitions import matches_definition
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import (
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.owners.child_definitions import matches_definition
+from driftwarden.compare.rules.elements import (
     get_element,
     get_property,
     is_list_element,
     replace_element,
     unwrap_pair,
 )
-from driftwarden.compare.path_index import PathIndex
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.rules.path_index import PathIndex
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind
 from driftwarden.core.formatting.safe_json import to_json_value

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from driftwarden.compare.elements import unwrap_pair
+from driftwarden.compare.rules.elements import unwrap_pair
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import matches_segment

@@ -20,7 +20,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare.elements import get_property, has_ordered_elements
+from driftwarden.compare.rules.elements import get_property, has_ordered_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Suppression
 from driftwarden.core.formatting.paths import Wildcard, format_path, matches_path, matches_segment

@@ -12,7 +12,7 @@ from importlib import import_module
 from pkgutil import iter_modules
 
 from driftwarden.compare import severity
-from driftwarden.compare.elements import (
+from driftwarden.compare.rules.elements import (
     get_property,
     has_pairs,
     has_unordered_elements,

@@ -20,7 +20,7 @@ from botocore.httpsession import URLLib3Session
 from botocore.utils import get_environ_proxies
 
 from driftwarden.aws.tls import share_session_context
-from driftwarden.compare.lossy_text import restore_text
+from driftwarden.compare.declared.lossy_text import restore_text
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.scan.read.access import ReadAccess
 

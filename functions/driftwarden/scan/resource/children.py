@@ -23,15 +23,15 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.child_contents import HIDDEN_DECLARATION
-from driftwarden.compare.children import ChildMatcher
-from driftwarden.compare.foreign_values import (
+from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
+from driftwarden.compare.owners.children import ChildMatcher
+from driftwarden.compare.owners.foreign_values import (
     DeclarationLookup,
     check_child,
     is_being_removed,
     iter_declarations,
 )
-from driftwarden.compare.uncertain_children import find_uncertain_children
+from driftwarden.compare.owners.uncertain_children import find_uncertain_children
 from driftwarden.core.answer import Answer, combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError, log_internal_error

@@ -23,7 +23,7 @@ from urllib3.exceptions import HTTPError
 from driftwarden.aws.denials import format_config_advice
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.compare.coverage import WRITE_ONLY_REASON
-from driftwarden.compare.explain import PathDecision, Verdict
+from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable

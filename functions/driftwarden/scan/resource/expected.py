@@ -17,18 +17,18 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.elements import (
+from driftwarden.compare.declared.lossy_text import restore_text
+from driftwarden.compare.declared.stack_tags import add_live_stack_tags
+from driftwarden.compare.declared.template_alignment import align_template, locate_in_both
+from driftwarden.compare.declared.uncaptured_fields import drop_uncaptured_fields
+from driftwarden.compare.owners.attachments import find_captured_attachments
+from driftwarden.compare.rules.elements import (
     get_property,
     index_elements,
 )
-from driftwarden.compare.explain import PathDecision, Verdict
-from driftwarden.compare.lossy_text import restore_text
-from driftwarden.compare.siblings.attachments import find_captured_attachments
+from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.compare.split import find_differences
-from driftwarden.compare.stack_tags import add_live_stack_tags
-from driftwarden.compare.template_alignment import align_template, locate_in_both
 from driftwarden.compare.three_way import find_contradictions
-from driftwarden.compare.uncaptured_fields import drop_uncaptured_fields
 from driftwarden.compare.unsafe import add_unsafe_values
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source

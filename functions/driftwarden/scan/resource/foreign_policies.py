@@ -14,7 +14,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.foreign_values import check_policy
+from driftwarden.compare.owners.foreign_values import check_policy
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name

@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.explain import PathDecision, Verdict
+from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.model import Properties
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.scan.resource.expected import ExpectedState

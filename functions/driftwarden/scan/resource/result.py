@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from driftwarden.compare.coverage import NOT_RETURNED_REASON
-from driftwarden.compare.elements import get_property
-from driftwarden.compare.explain import PathDecision
+from driftwarden.compare.rules.elements import get_property
+from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error

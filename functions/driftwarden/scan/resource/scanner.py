@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import find_gaps, is_editable
-from driftwarden.compare.explain import PathDecision
+from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable

@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.foreign_values import check_candidates, iter_declarations
+from driftwarden.compare.owners.foreign_values import check_candidates, iter_declarations
 from driftwarden.core.answer import NO, Answer
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from driftwarden.compare.elements import get_element, unwrap_pair
-from driftwarden.compare.path_index import PathIndex
+from driftwarden.compare.rules.elements import get_element, unwrap_pair
+from driftwarden.compare.rules.path_index import PathIndex
 from driftwarden.core.model import Acceptance, Path, StackState
 from driftwarden.core.policy_copies import add_target
 from driftwarden.core.property_paths import overlaps

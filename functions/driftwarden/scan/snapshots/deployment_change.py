@@ -15,8 +15,8 @@ from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.elements import get_element, get_property, has_elements, replace_element
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.rules.elements import get_element, get_property, has_elements, replace_element
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.spec.comparison import ComparisonKind

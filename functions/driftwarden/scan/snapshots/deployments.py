@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from driftwarden.compare.elements import (
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.elements import (
     replace_element,
 )
-from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import (
     Path,

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from driftwarden.compare.explain import PathDecision, Verdict
+from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.core.property_paths import get_value

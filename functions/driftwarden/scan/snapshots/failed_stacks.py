@@ -18,7 +18,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
 
-from driftwarden.compare.explain import PathDecision, Verdict
+from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.safe_json import to_json_value

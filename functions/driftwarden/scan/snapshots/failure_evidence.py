@@ -12,8 +12,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from driftwarden.compare.blocks import is_deeply_empty
-from driftwarden.compare.elements import get_element, get_property
+from driftwarden.compare.rules.blocks import is_deeply_empty
+from driftwarden.compare.rules.elements import get_element, get_property
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT, FailedOperation, Path, RecordedVersion

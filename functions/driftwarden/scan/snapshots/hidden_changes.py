@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from itertools import takewhile
 
-from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Path, Properties, ResourceState

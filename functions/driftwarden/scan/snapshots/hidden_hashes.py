@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from driftwarden.compare.elements import get_element
+from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Source
 from driftwarden.core.model import Path

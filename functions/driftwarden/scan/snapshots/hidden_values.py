@@ -11,9 +11,9 @@ from typing import Any, NamedTuple
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.coverage import is_editable
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import index_elements
+from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.elements import index_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
 from driftwarden.core.property_paths import get_value

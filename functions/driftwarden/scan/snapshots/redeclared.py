@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.elements import get_element, get_property, has_elements
+from driftwarden.compare.rules.elements import get_element, get_property, has_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
 from driftwarden.core.property_paths import get_value

@@ -14,8 +14,8 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.explain import PathDecision, Verdict
 from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind

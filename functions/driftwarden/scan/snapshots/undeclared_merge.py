@@ -17,12 +17,12 @@ from functools import cached_property
 from typing import Any, NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.blocks import is_deeply_empty
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.kms import is_resolved_alias
-from driftwarden.compare.objects import is_new_field
+from driftwarden.compare.declared.template import mark_unknown_values
+from driftwarden.compare.differ.objects import is_new_field
+from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.template import mark_unknown_values
+from driftwarden.compare.rules.blocks import is_deeply_empty
+from driftwarden.compare.values.kms import is_resolved_alias
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.comparison import ComparisonKind

@@ -12,11 +12,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.elements import get_element
-from driftwarden.compare.kms import is_resolved_alias
-from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.compare.string_rules import allows_version_prefix
+from driftwarden.compare.rules.elements import get_element
+from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
+from driftwarden.compare.values.kms import is_resolved_alias
+from driftwarden.compare.values.string_rules import allows_version_prefix
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_unknown

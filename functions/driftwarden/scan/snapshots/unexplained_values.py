@@ -11,7 +11,7 @@ from functools import cached_property
 from typing import Any, NamedTuple
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from driftwarden.compare.elements import get_element
-from driftwarden.compare.stack_tags import add_stack_tags, list_live_stack_tags
+from driftwarden.compare.declared.stack_tags import add_stack_tags, list_live_stack_tags
+from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, StateOrigin
 from driftwarden.core.property_paths import get_value, overlaps, replace_value

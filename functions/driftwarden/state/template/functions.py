@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping
 from itertools import islice
 from typing import Any, Final
 
-from driftwarden.compare.lossy_text import list_lossy_forms
+from driftwarden.compare.declared.lossy_text import list_lossy_forms
 from driftwarden.core.errors import ValueUnavailable
 
 _MAX_CIDR_COUNT: Final = 256

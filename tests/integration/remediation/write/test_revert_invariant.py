@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.elements import iter_differing_elements
+from driftwarden.compare.rules.elements import iter_differing_elements
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import LiveResource, Path, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.lossy_text import may_be_damaged, restore_text
+from driftwarden.compare.declared.lossy_text import may_be_damaged, restore_text
 from driftwarden.core.model import DeletedResource, LiveResource, Outcome
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.scope import limit_scan, resolve_findings

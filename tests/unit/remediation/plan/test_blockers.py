@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.plan import RefusalKind

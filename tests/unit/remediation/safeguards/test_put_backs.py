@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ABSENT, Path, Properties
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.status import RevertStatus

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from unittest.mock import Mock
 
-from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ForeignResource, StackRef
 from driftwarden.remediation.safeguards.shared_resources import find_conflicts, list_conflict_warnings
 from driftwarden.remediation.write.desired import DesiredProperties

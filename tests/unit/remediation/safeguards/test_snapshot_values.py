@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from driftwarden.compare.elements import get_element
+from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState

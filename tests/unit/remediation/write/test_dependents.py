@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.elements import get_property
+from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.model import ABSENT
 from driftwarden.gate.messages.fields import build_plan_entries
 from driftwarden.remediation.model.plan import PlanContent

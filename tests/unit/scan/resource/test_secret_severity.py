@@ -10,7 +10,7 @@ from unittest.mock import patch
 import pytest
 
 from driftwarden.compare.coverage import is_editable
-from driftwarden.compare.rules import get_record_context
+from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.core.findings import Finding, Source
 from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.core.property_paths import iter_leaves, map_leaves

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause

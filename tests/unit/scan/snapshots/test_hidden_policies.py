@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.child_contents import HIDDEN_DECLARATION
+from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.names import format_stack_name

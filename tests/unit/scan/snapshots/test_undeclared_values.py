@@ -241,7 +241,7 @@ class TestFieldsThatAppearLater:
         def was_known(kind: str, path: Any, day: date) -> bool:
             return was_path_known(kind, path, day) and ("RetryPolicy" not in path or day >= date(2025, 6, 1))
 
-        monkeypatch.setattr("driftwarden.compare.objects.was_path_known", was_known)
+        monkeypatch.setattr("driftwarden.compare.differ.objects.was_path_known", was_known)
         monkeypatch.setattr("driftwarden.scan.snapshots.deployments.get_schema_date", lambda: captured)
         assert watch(source, "Events::Rule", targets(JOBS)).scan(targets(JOBS | NO_RETRIES)) == found
 

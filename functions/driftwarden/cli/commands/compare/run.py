@@ -14,7 +14,7 @@ import orjson
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import find_gaps
-from driftwarden.compare.explain import PathDecision
+from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Kind, ResourceResult

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.cli.commands.explain.details import ResourceDetails
-from driftwarden.compare.explain import Verdict
+from driftwarden.compare.rules.explain import Verdict
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine

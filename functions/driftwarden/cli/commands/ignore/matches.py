@@ -16,7 +16,7 @@ from typing import Final
 from driftwarden.cli.lookup.findings import StoredFinding
 from driftwarden.cli.output.table import format_table
 from driftwarden.cli.session import CommandSession, StateLocation
-from driftwarden.compare.elements import get_property, has_ordered_elements
+from driftwarden.compare.rules.elements import get_property, has_ordered_elements
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.formatting.paths import matches_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls

@@ -14,9 +14,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from driftwarden.compare.elements import get_property
-from driftwarden.compare.type_rules import get_type_rules
-from driftwarden.compare.validation import ModelValidator
+from driftwarden.compare.declared.validation import ModelValidator
+from driftwarden.compare.rules.elements import get_property
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, ResourceState

@@ -18,10 +18,10 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from driftwarden.compare.lossy_text import may_be_damaged
-from driftwarden.compare.rules import WILDCARD
-from driftwarden.compare.template import is_declared
-from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.compare.declared.lossy_text import may_be_damaged
+from driftwarden.compare.declared.template import is_declared
+from driftwarden.compare.rules.properties import WILDCARD
+from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, is_within

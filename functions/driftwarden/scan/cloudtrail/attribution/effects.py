@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Any, Final
 
-from driftwarden.compare.elements import get_property, has_ordered_elements
+from driftwarden.compare.rules.elements import get_property, has_ordered_elements
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
 from driftwarden.core.property_paths import iter_fields, iter_strings
 from driftwarden.findings.edits import AuthorQuery

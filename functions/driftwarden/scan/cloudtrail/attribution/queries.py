@@ -13,7 +13,7 @@ from typing import Any, Final
 from driftwarden.compare.canonical.arns import normalize_account_principal
 from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.compare.canonical.policy import PRINCIPAL_ELEMENTS, SET_ELEMENTS
-from driftwarden.compare.elements import unwrap_pair
+from driftwarden.compare.rules.elements import unwrap_pair
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import iter_fields, iter_leaves
 from driftwarden.core.unknown_values import has_masked

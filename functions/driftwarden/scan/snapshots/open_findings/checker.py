@@ -11,7 +11,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from driftwarden.compare.path_index import PathIndex
+from driftwarden.compare.rules.path_index import PathIndex
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.findings import Kind

@@ -13,8 +13,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import get_property
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Evidence, Observation
 from driftwarden.core.findings import Kind, Source

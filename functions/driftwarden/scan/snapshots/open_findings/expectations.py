@@ -16,7 +16,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
+from driftwarden.compare.owners.other_stacks import find_foreign_attachments
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import Path, ResourceState

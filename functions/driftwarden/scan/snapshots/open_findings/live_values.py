@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from driftwarden.compare.elements import get_property, index_elements
+from driftwarden.compare.rules.elements import get_property, index_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError
 from driftwarden.core.evidence import Observation

@@ -14,9 +14,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from driftwarden.compare.blocks import is_deeply_empty
-from driftwarden.compare.elements import get_element, get_property
-from driftwarden.compare.template_alignment import align_template
+from driftwarden.compare.declared.template_alignment import align_template
+from driftwarden.compare.rules.blocks import is_deeply_empty
+from driftwarden.compare.rules.elements import get_element, get_property
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState

@@ -1,0 +1,1 @@
+"""Looks up, aligns and validates the values that a template declares."""

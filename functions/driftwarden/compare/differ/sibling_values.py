@@ -1,0 +1,161 @@
+"""Filter out live values that another resource of the stack manages.
+
+For example, an `AWS::IAM::Policy` adds an inline policy to a role. It is not drift of the role's `Policies`.
+
+Such a resource is a *sibling*. `rules.owned_by` has a function for each shared property that yields what
+siblings add to it. Each item is a value, a predicate for live elements, a `MatchOne` (a partly unknown
+value), or ALL_ELEMENTS.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchOne, list_or_empty, refers_to
+
+TemplateMatcher = Callable[[PropertyContext, Any, Any], bool]
+
+
+def remove_sibling_values(
+    record: ResourceState,
+    context: ComparisonContext,
+    prop: PropertyContext,
+    expected: Any,
+    actual: Any,
+    matches: TemplateMatcher,
+) -> Any:
+    """Return the live value without the parts that sibling resources manage.
+
+    List elements that the baseline also contains are kept. A sibling-managed scalar or object is replaced by
+    the baseline's value.
+
+    Args:
+        record: The resource's state.
+        context: Supplies the sibling resources.
+        prop: The property that the values belong to.
+        expected: The baseline value.
+        actual: The live value.
+        matches: Called with (property, template value, live value) to test equivalence.
+
+    Returns:
+        The reduced value, or the `actual` object itself if nothing was removed.
+    """
+    find_owned = prop.rules.owned_by.get(prop.schema_path)
+    if find_owned is None:
+        if not isinstance(actual, Mapping):
+            return actual
+        remove = partial(remove_sibling_values, record, context, matches=matches)
+        return _remove_from_fields(prop, expected, actual, remove)
+    owned = list(find_owned(record, context))
+    if not isinstance(actual, list):
+        if any(matches(prop, declared, actual) for declared in owned):
+            return expected
+        return actual
+    # A sibling manages the whole list, so it is compared only if the resource declares it too.
+    if ALL_ELEMENTS in owned:
+        if prop.name in record.properties:
+            return actual
+        return expected
+    if not owned:
+        return actual
+
+    return _remove_elements(prop, expected, actual, owned, matches)
+
+
+def _remove_elements(
+    prop: PropertyContext, expected: Any, actual: list[Any], owned: list[Any], matches: TemplateMatcher
+) -> list[Any]:
+    """Return a live list without the `owned` elements, or the list itself if it has none."""
+
+    def is_in_baseline(item: Any) -> bool:
+        return any(matches(prop.element, declared, item) for declared in list_or_empty(expected))
+
+    def is_owned(item: Any) -> bool:
+        return any(_matches_owned_value(declared, item, prop, matches) for declared in owned)
+
+    remaining = [item for item in actual if is_in_baseline(item) or not is_owned(item)]
+
+    # A declaration with an unknown part explains an element only if no other element fits it.
+    for declared in owned:
+        if isinstance(declared, MatchOne):
+            candidates = [item for item in remaining if declared.fits(item) and not is_in_baseline(item)]
+            if len(candidates) == 1:
+                remaining.remove(candidates[0])
+
+    if len(remaining) == len(actual):
+        return actual
+    return remaining
+
+
+def list_shared_lists(record: ResourceState) -> list[PropertyContext]:
+    """Return the top-level properties of a resource to which other resources can add."""
+    root = get_root_context(record.resource_type)
+    return [root.get_child(pattern[0]) for pattern in root.rules.owned_by if len(pattern) == 1]
+
+
+def list_owning_siblings(
+    record: ResourceState, context: ComparisonContext, prop: PropertyContext
+) -> list[ResourceState]:
+    """Return the stack's resources that declare a part of another resource's property."""
+    find_owned = prop.rules.owned_by.get(prop.schema_path)
+    if find_owned is None:
+        return []
+
+    def count(siblings: Mapping[str, ResourceState]) -> int:
+        return len([*find_owned(record, replace(context, siblings=siblings))])
+
+    # What is found even in an empty stack comes from AWS, so a sibling must add to that number.
+    by_aws = count({})
+    return [sibling for name, sibling in context.siblings.items() if count({name: sibling}) > by_aws]
+
+
+def _remove_from_fields(
+    prop: PropertyContext, expected: Any, actual: Mapping[str, Any], remove: Callable[..., Any]
+) -> Mapping[str, Any]:
+    if not isinstance(expected, Mapping):
+        expected = {}
+    remaining = dict(actual)
+    for name in _get_sibling_owned_fields(prop) & actual.keys():
+        filtered = remove(prop.get_child(name), expected.get(name, ABSENT), actual[name])
+        is_emptied = filtered == {} and bool(actual[name])
+        if filtered is ABSENT or filtered == [] or is_emptied:
+            del remaining[name]
+        else:
+            remaining[name] = filtered
+    if remaining == actual:
+        return actual
+    return remaining
+
+
+def _get_sibling_owned_fields(prop: PropertyContext) -> set[str]:
+    """Return the fields of an object that are, or contain, a property to which siblings can add."""
+    depth = len(prop.schema_path)
+    return {path[depth] for path in prop.rules.owned_by if path[:depth] == prop.schema_path != path}
+
+
+def has_policy_resource(record: ResourceState, context: ComparisonContext) -> bool:
+    """Return whether a policy resource in the stack, such as a BucketPolicy, refers to this resource."""
+    service = record.resource_type.rpartition("::")[0]
+    policies = (name for name in context.by_type if name.startswith(service) and name.endswith("Policy"))
+    for other in context.find_by_type(*policies):
+        if (other.resource_type, other.physical_id) == (record.resource_type, record.physical_id):
+            continue
+        if any(_mentions(value, record) for value in other.properties.values()):
+            return True
+    return False
+
+
+def _mentions(value: Any, record: ResourceState) -> bool:
+    return refers_to(value, record) or any(refers_to(item, record) for item in list_or_empty(value))
+
+
+def _matches_owned_value(declared: Any, item: Any, prop: PropertyContext, matches: TemplateMatcher) -> bool:
+    if callable(declared):
+        return bool(declared(item))
+    return not isinstance(declared, MatchOne) and matches(prop.element, declared, item)

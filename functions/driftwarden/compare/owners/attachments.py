@@ -1,0 +1,74 @@
+"""Find the captured rules and policies that neither the stack declares nor AWS creates.
+
+cdkd captures everything that is attached to a resource during a deploy, including what was added by hand.
+Expecting that would hide it, and a revert would restore it after its removal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.differ.undeclared import find_undeclared
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.compare.rules.elements import get_property
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.property_paths import get_value
+from driftwarden.resources.spec.siblings import list_or_empty
+
+
+def find_captured_attachments(
+    record: ResourceState, capture: Properties, context: ComparisonContext
+) -> Iterator[tuple[Path, Any]]:
+    """Yield the path of each undeclared property that holds such attachments, and its value without them.
+
+    Args:
+        record: The resource's state. The yielded values are parts of its capture, or ABSENT.
+        capture: Those properties with dynamic references resolved.
+        context: The stack, whose other resources may declare an attachment.
+    """
+    differ = ResourceDiffer.from_record(replace(record, cdkd_capture=None), record.properties, context)
+    yield from _find_captured_elements(differ, record, capture)
+    yield from _find_captured_policies(differ, capture)
+
+
+def _find_captured_elements(
+    differ: ResourceDiffer, record: ResourceState, capture: Properties
+) -> Iterator[tuple[Path, Any]]:
+    """Yield each undeclared list with only the elements that a sibling declares or that AWS creates."""
+    for path in sorted(differ.root.rules.detachable):
+        captured = list_or_empty(get_value(capture, path))
+        if not captured or get_value(record.properties, path) is not ABSENT:
+            continue
+
+        prop = get_property(record.resource_type, path)
+        defaults = list_or_empty(prop.get_initial_value(resource=capture))
+        unowned = differ.remove_sibling_values(prop, [], captured)
+        kept = []
+        for recorded, item in zip(get_value(record.baseline, path), captured, strict=False):
+            is_owned = item not in unowned
+            # Compare the resolved item, but keep its recorded form, which has its references.
+            if is_owned or any(differ.matches_template(prop.element, default, item) for default in defaults):
+                kept.append(recorded)
+        if len(kept) < len(captured):
+            yield path, kept
+
+
+def _find_captured_policies(differ: ResourceDiffer, capture: Properties) -> Iterator[tuple[Path, Any]]:
+    """Yield ABSENT for each optional resource policy that the stack does not declare."""
+    policy_paths = set()
+    for name, value in capture.items():
+        if name in differ.record.properties or not is_policy(try_parse_json(value)):
+            continue
+        if not differ.root.get_child(name).shape.required:
+            policy_paths.add((name,))
+    if not policy_paths:
+        return
+
+    for item in find_undeclared(differ, capture):
+        if item.path in policy_paths:
+            yield item.path, ABSENT

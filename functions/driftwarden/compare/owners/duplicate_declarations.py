@@ -1,0 +1,82 @@
+"""Find other declarations of the same AWS resource or account-wide setting.
+
+For example, two stacks can each declare API Gateway's logging role, although a region has only one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.owners.foreign_values import iter_declarations
+from driftwarden.compare.rules.blocks import is_deeply_empty
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, ForeignResource, Properties, ResourceState
+from driftwarden.core.unknown_values import is_hidden
+from driftwarden.resources.registry import get_declaration
+
+_TARGET_PROPERTIES: Final = frozenset({"Groups", "Roles", "Users"})
+"""An AWS::IAM::Policy's physical id is its name, which is unique only per principal."""
+
+
+def find_duplicate_declarations(differ: ResourceDiffer) -> Iterator[ForeignResource]:
+    """Yield the entries of other stacks that describe the same AWS resource or account-wide setting."""
+    record = differ.record
+    # Some physical ids, such as a stage name, are unique only within a parent that is set at creation.
+    scope = _TARGET_PROPERTIES | {path[0] for path in differ.root.rules.schema.create_only if len(path) == 1}
+    for other in differ.context.other_stacks.find_by_type(record.resource_type):
+        if is_account_wide(differ):
+            yield other
+        elif other.physical_id == record.physical_id:
+            names = scope & record.properties.keys() & other.properties.keys()
+            if all(record.properties[name] == other.properties[name] for name in names):
+                yield other
+
+
+def declares_value(differ: ResourceDiffer, other: ResourceState, name: str, values: Properties) -> bool:
+    """Return whether another stack declares a given value for the same resource.
+
+    Args:
+        differ: Supplies the resource's comparison rules.
+        other: The other stack's entry for the resource.
+        name: Top-level property name.
+        values: Live or desired properties, from which the value of `name` is taken.
+    """
+    return name in other.properties and differ.matches_template(
+        differ.root.get_child(name), other.properties[name], values.get(name, ABSENT)
+    )
+
+
+def find_setting_owners(differ: ResourceDiffer, change: Difference, live: Properties) -> list[ResourceState]:
+    """Return the other deployed resources, of any stack, that declare the live value of an account's setting.
+
+    The last one to be deployed wins. For example, the CDK can declare a logging role for each REST API.
+    """
+    if not is_account_wide(differ):
+        return []
+
+    name = str(change.path[0])
+    owners = []
+    for other in iter_declarations(differ.context, differ.record.resource_type):
+        is_certain = other.is_deployed.is_yes and not is_hidden(other.properties.get(name))
+        if is_certain and may_declare_setting(differ, name, live, other):
+            owners.append(other)
+    return owners
+
+
+def may_declare_setting(differ: ResourceDiffer, name: str, live: Properties, other: ResourceState) -> bool:
+    """Match another resource that declares the live setting, or whose value is secret or unresolved."""
+    if not isinstance(other, ForeignResource) and other.logical_id == differ.record.logical_id:
+        return False
+    is_set = not is_deeply_empty(live.get(name))
+    return is_set and (is_hidden(other.properties.get(name)) or declares_value(differ, other, name, live))
+
+
+def is_account_wide(differ: ResourceDiffer) -> bool:
+    """Return whether the resource is an account-wide setting.
+
+    Cloud Control identifies most such settings by the account id.
+    """
+    spec = get_declaration(differ.record.resource_type)
+    return bool(spec and spec.account_wide) or differ.record.physical_id == differ.context.account_id

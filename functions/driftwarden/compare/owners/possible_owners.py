@@ -1,0 +1,87 @@
+"""Decide whether a value that no stack certainly declares may still belong to one.
+
+For example, another stack declares an ingress rule whose `GroupId` is hidden (secret or unresolved). If a
+live rule of our group has the same ports and source, its owner is unknown.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.differ.absence import is_unset
+from driftwarden.compare.owners.foreign_values import check_candidates, iter_declarations
+from driftwarden.compare.owners.shared_property import SharedProperty
+from driftwarden.core.answer import NO, Answer
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.property_paths import map_leaves
+from driftwarden.core.unknown_values import is_hidden
+from driftwarden.resources.spec.siblings import list_or_empty
+
+
+def check_additions(shared: SharedProperty, baseline: Properties, live: Properties) -> Answer:
+    """Return whether a stack may own an addition that `SharedProperty.exclude` left.
+
+    The answer is unknown or no. It is never yes, because `exclude` removed what has a certain owner.
+    """
+    expected = shared.get_value(baseline)
+    actual = shared.get_value(live)
+    own = shared.remove_declared(actual, shared.own_template_value, [shared.differ.context])
+    if isinstance(own, list):
+        known = [*list_or_empty(expected), *list_or_empty(shared.own_template_value)]
+        matches = shared.differ.matches_template
+        if all(any(matches(shared.prop.element, entry, item) for entry in known) for item in own):
+            return NO
+    elif own in (ABSENT, expected) or is_unset(shared.differ.values, shared.prop, own):
+        return NO
+    return check_value(shared, own)
+
+
+def check_value(shared: SharedProperty, value: Any) -> Answer:
+    """Return unknown if a hidden, undeployed or unread resource may declare a part of it, or else no."""
+    return check_candidates(shared.differ.context, shared.owner_types, partial(_may_declare, shared, value))
+
+
+def find_undeployed_owners(shared: SharedProperty, element: Any) -> list[ResourceState]:
+    """Return the failed and unfinished resources that may declare an element."""
+    others = iter_declarations(shared.differ.context, *shared.owner_types)
+    return [
+        other for other in others if other.is_deployed.is_unknown and _may_declare(shared, [element], other)
+    ]
+
+
+def _may_declare(shared: SharedProperty, value: Any, other: ResourceState) -> bool:
+    """Return whether a resource would declare a part of `value` once it is deployed and fully known."""
+    if other.is_deployed.is_yes and not is_hidden([other.properties, other.physical_id]):
+        return False
+    for properties in _iter_possible_properties(other.properties, shared.differ.record.physical_id):
+        stack = shared.differ.context.isolate(replace(other, properties=properties))
+        declarations = shared.find_declarations(stack)
+        if shared.adds_nothing(declarations):
+            continue
+        if (
+            is_hidden(repr(declarations))
+            or shared.remove_declared(value, shared.own_template_value, [stack]) != value
+        ):
+            return True
+    return False
+
+
+def _iter_possible_properties(properties: Properties, target: str) -> Iterator[Properties]:
+    """Yield the properties, and then each variant in which one hidden property refers to `target`."""
+
+    def replace_hidden(leaf: Any) -> Any:
+        if is_hidden(leaf):
+            return target
+        return leaf
+
+    yield properties
+    for name, value in properties.items():
+        if is_hidden(value):
+            yield {**properties, name: map_leaves(try_parse_json(value), replace_hidden)}
+            # A whole list, such as `Roles`, can be unknown.
+            if isinstance(value, str) and name.endswith("s"):
+                yield {**properties, name: [target]}

@@ -1,1 +1,0 @@
-"""Recognize values that other resources set: those of the same stack (siblings), and of other stacks."""
