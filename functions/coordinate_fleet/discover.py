@@ -31,7 +31,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp, parse_times
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
-from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.notices.rules import RuleRecord
 from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
 from driftwarden.fleet.discovery import InventoryChanges, refresh_inventory

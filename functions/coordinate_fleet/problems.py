@@ -7,7 +7,7 @@ from typing import Final
 
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.facts import Problem
+from driftwarden.findings.model.facts import Problem
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.discovery import InventoryChanges
 from driftwarden.fleet.inventory import DiscoveryFailure

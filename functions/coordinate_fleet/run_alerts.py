@@ -11,7 +11,7 @@ from dataclasses import replace
 from coordinate_fleet.sender import FleetSender
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.fleet.alert_state import AlertState, parse_stack_paths
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import StackRow

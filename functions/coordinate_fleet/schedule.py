@@ -19,10 +19,10 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.notices.rules import RuleRecord
 from driftwarden.findings.schedule import is_scan_due
-from driftwarden.findings.store import load_history
+from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.discovery import InventoryChanges
 from driftwarden.fleet.inventory import FleetMember, StackInventory, interleave
 from driftwarden.fleet.marks import list_marked_services

@@ -16,10 +16,10 @@ from coordinate_fleet.event import FleetEnvironment
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
-from driftwarden.findings.facts import FactRecord
-from driftwarden.findings.rules import RuleRecord
-from driftwarden.findings.sent import Incident
-from driftwarden.findings.store import StoredRecord, load_history, locate_record
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.sent import Incident
+from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.storage.store import StoredRecord, load_history, locate_record
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.settings import ScannerSettings

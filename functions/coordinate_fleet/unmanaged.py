@@ -24,9 +24,9 @@ from driftwarden.core.formatting.timestamps import (
 from driftwarden.core.model import StackId
 from driftwarden.core.rules.exclusions import find_exclusion
 from driftwarden.core.unmanaged import MAX_RETRY_TIME
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import EVENT_HISTORY_LAG
-from driftwarden.findings.store import load_history
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.discovery import InventoryChanges
 from driftwarden.fleet.inventory import CreationSearch, FleetMember, StackInventory
 from driftwarden.fleet.sources import FleetDefinition, StateSource

@@ -21,7 +21,7 @@ from driftwarden.core.errors import (
 )
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.lifecycle import mark_reverted
-from driftwarden.findings.store import load_history
+from driftwarden.findings.storage.store import load_history
 from driftwarden.gate.documents import RunOutcome, RunStatus
 from driftwarden.gate.event_log import log_outcome
 from driftwarden.gate.execution_verifier import ExecutionInfo

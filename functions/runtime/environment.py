@@ -11,8 +11,8 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import StackId
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext, StoredReport

@@ -15,9 +15,9 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.facts import AccountRecord, Problem
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import locate_record
+from driftwarden.findings.model.facts import AccountRecord, Problem
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import locate_record
 from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.delivery import deliver, deliver_shared

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from driftwarden.core.errors import StateBucketNotFound, StateNotFound
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import SourceKind, StackRef, StackState
-from driftwarden.findings.evidence import ScanInputs
+from driftwarden.findings.tracking.evidence import ScanInputs
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanReport

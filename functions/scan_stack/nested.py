@@ -10,8 +10,8 @@ from typing import Any, TypeAlias
 from driftwarden.core.errors import DriftwardenError, PublishError, StateNotFound
 from driftwarden.core.exit_codes import combine_exit_codes
 from driftwarden.core.model import StackRef
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import load_history
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.document import ScanReport
 from driftwarden.state.schema import RESOURCES_MAP
 from driftwarden.state.source import StackSource

@@ -14,11 +14,11 @@ from typing import Any, Final
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.findings.author_wait import awaits_author
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.authors.waiting import awaits_author
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
-from driftwarden.findings.store import load_history
+from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.reports.document import ScanReport
 from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite

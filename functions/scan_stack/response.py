@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from driftwarden.core.errors import DriftwardenError, PublishError
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.updates import has_due_topic_updates
 from runtime.function import logger, redactor

@@ -9,9 +9,9 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.rule_file import RuleFile
-from driftwarden.findings.rules import RuleRecord
-from driftwarden.findings.store import StoredRecord, load_history
-from driftwarden.findings.trusted_accounts import build_trust_notices
+from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.notices.trusted_accounts import build_trust_notices
+from driftwarden.findings.storage.store import StoredRecord, load_history
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import build_corrupt_prefix
 from driftwarden.scan.evaluate.rule_changes import RuleChangeRecorder

@@ -16,8 +16,9 @@ from typing import Any, Final
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.model import StackId, StackRef
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.scan_lease import (
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.storage.scan_lease import (
     NOTHING_UNSAVED,
     LeaseAcquired,
     LeaseHeld,
@@ -25,7 +26,6 @@ from driftwarden.findings.scan_lease import (
     acquire_lease,
     release_lease,
 )
-from driftwarden.findings.sent import SentRecord
 from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.scan.snapshots.store import SnapshotStore

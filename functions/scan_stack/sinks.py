@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
-from driftwarden.findings.facts import Problem, build_delivery_problem
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.log import write_events
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.log.objects import write_events
+from driftwarden.findings.model.facts import Problem, build_delivery_problem
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.notifications.saving import CHAT
 from driftwarden.notifications.sinks.updates import mark_delivered
 from driftwarden.reports.document import ScanReport

@@ -8,14 +8,14 @@ from functools import partial
 from typing import TypeVar
 
 from driftwarden.core.errors import PublishError
-from driftwarden.findings.destroyed import detect_destroyed
-from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan, restore_findings
-from driftwarden.findings.model import SCAN_FAILURE_ID
-from driftwarden.findings.outbox import queue_events
-from driftwarden.findings.scan_lease import UnsavedUpdates
-from driftwarden.findings.store import StoredRecord, locate_history
+from driftwarden.findings.log.outbox import queue_events
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.scan_lease import UnsavedUpdates
+from driftwarden.findings.storage.store import StoredRecord, locate_history
+from driftwarden.findings.tracking.destroyed import detect_destroyed
+from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.updates import mark_delivered
 from driftwarden.reports.document import Notice, ScanReport

@@ -10,7 +10,7 @@ from functools import partial
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.rules.ignore_rules import RuleUsage
-from driftwarden.findings.store import StoredRecord, load_history
+from driftwarden.findings.storage.store import StoredRecord, load_history
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.read.access import ReadAccess

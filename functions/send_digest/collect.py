@@ -12,8 +12,8 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import locate_history
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import locate_history
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding
 from driftwarden.notifications.digest.queue import ChangeBatch

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.formats import html

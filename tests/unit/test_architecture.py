@@ -34,7 +34,7 @@ def test_only_the_redactor_and_parsers_create_redacted_types() -> None:
         "secrets/redact.py",
         "scan/evaluate/evaluation.py",  # Numbers the paths that redaction made equal.
         "core/formatting/paths.py",  # Parses stored paths.
-        "findings/model.py",  # Reads a path from the finding history.
+        "findings/model/finding.py",  # Reads a path from the finding history.
     }
 
 

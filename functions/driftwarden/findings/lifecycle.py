@@ -1,40 +1,41 @@
 """Updates a stack's finding history with a scan or a revert.
 
 A finding is identified by account, region, stack, logical id and property path. If its resource could not be
-compared, its state becomes unknown, never resolved. `transitions.py` has the rules for a single finding.
+compared, its state becomes unknown, never resolved. `tracking/transitions.py` has the rules for a single
+finding.
 """
 
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.findings.authors import AuthorSource, track_authors
-from driftwarden.findings.closing import close_finding
-from driftwarden.findings.coverage import track_coverage
-from driftwarden.findings.edits import Edit
-from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.failed_stacks import track_failure
-from driftwarden.findings.handover import receive_findings
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.lost_watch import track_lost_watch
-from driftwarden.findings.model import (
+from driftwarden.findings.authors.recording import AuthorSource, track_authors
+from driftwarden.findings.health.coverage import track_coverage
+from driftwarden.findings.health.failed_stacks import track_failure
+from driftwarden.findings.health.lost_watch import track_lost_watch
+from driftwarden.findings.health.scan_times import record_scan
+from driftwarden.findings.health.withheld import track_withheld_reads
+from driftwarden.findings.model.edits import Edit
+from driftwarden.findings.model.finding import (
     FindingState,
     TrackedFinding,
 )
-from driftwarden.findings.moves import move_findings
-from driftwarden.findings.notices import track_notices
-from driftwarden.findings.retained import track_retained
-from driftwarden.findings.reverts import check_reverts
-from driftwarden.findings.revisions import (
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.notices.pending import track_notices
+from driftwarden.findings.notices.retained import track_retained
+from driftwarden.findings.notices.reverts import check_reverts
+from driftwarden.findings.notices.rules import track_rules
+from driftwarden.findings.schedule import track_schedule
+from driftwarden.findings.tracking.closing import close_finding
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.handover import receive_findings
+from driftwarden.findings.tracking.moves import move_findings
+from driftwarden.findings.tracking.revisions import (
     add_end,
     add_value,
 )
-from driftwarden.findings.rules import track_rules
-from driftwarden.findings.scan_times import record_scan
-from driftwarden.findings.schedule import track_schedule
-from driftwarden.findings.suppressed import add_hidden_undos, list_suppressed
-from driftwarden.findings.transitions import update_findings
-from driftwarden.findings.withheld import track_withheld_reads
+from driftwarden.findings.tracking.suppressed import add_hidden_undos, list_suppressed
+from driftwarden.findings.tracking.transitions import update_findings
 
 MAX_TRACKED_FINDINGS: Final = 5_000
 

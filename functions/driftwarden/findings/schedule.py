@@ -17,11 +17,11 @@ from typing import Final
 from driftwarden.aws.error_codes import THROTTLING_CODES
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.findings.author_wait import awaits_author
-from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
-from driftwarden.findings.sent import IN_DIGEST
+from driftwarden.findings.authors.waiting import awaits_author
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import IN_DIGEST
+from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.reports.document import ScanReport
 
 FULL_SCAN_INTERVAL: Final = timedelta(days=1)

@@ -16,10 +16,10 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
-from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
-from driftwarden.findings.store import load_supported_history
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_supported_history
+from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.fleet.report import FleetReport, StackRow
 from driftwarden.fleet.rows import build_row, build_unscanned_row, mark_not_scanned
 from driftwarden.reports.storage.keys import FLEETS, HISTORIES, LATEST, parse_stack_key

@@ -9,7 +9,7 @@ from typing import Final
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.findings.store import load_history
+from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import FleetReport, StackRow
 from driftwarden.reports.formats import html

@@ -19,7 +19,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
-from driftwarden.findings.store import load_supported_history
+from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.reports.storage.s3 import ReportBucket
 
 

@@ -25,7 +25,7 @@ from driftwarden.core.formatting.timestamps import (
     shift_timestamp,
     subtract_windows,
 )
-from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.scan.cloudtrail.attribution.operations import is_configuration_change
 from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, Record
 from driftwarden.scan.cloudtrail.event_sources import get_source_region, list_written_sources

@@ -24,7 +24,7 @@ from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.findings.model import FindingState
+from driftwarden.findings.model.finding import FindingState
 from driftwarden.reports.document import ToolInfo
 from driftwarden.reports.records import Record
 from driftwarden.version import __version__

@@ -9,8 +9,8 @@ from dataclasses import replace
 from driftwarden.core.finding_status import append_earlier_writers
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.history import FindingHistory, LastScan
-from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory, LastScan
 from driftwarden.fleet.report import FindingRow, StackRow
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.updates import list_updates

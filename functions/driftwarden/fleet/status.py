@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.rules.exclusions import Exclusion, find_exclusion
-from driftwarden.findings.rules import IGNORE_EFFECT, RuleRecord
+from driftwarden.findings.notices.rules import IGNORE_EFFECT, RuleRecord
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.fleet.report import (

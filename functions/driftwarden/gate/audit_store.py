@@ -14,7 +14,7 @@ from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
 from driftwarden.core.finding_status import append_earlier_writers
 from driftwarden.core.model import StackRef
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.findings.store import load_history
+from driftwarden.findings.storage.store import load_history
 from driftwarden.gate import keys
 from driftwarden.gate.documents import (
     PLAN_ID_PATTERN,

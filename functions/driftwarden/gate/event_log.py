@@ -8,8 +8,8 @@ from functools import partial
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.findings.event import EventType, FindingEvent, format_event
-from driftwarden.findings.log import list_log, write_events
+from driftwarden.findings.log.event import EventType, FindingEvent, format_event
+from driftwarden.findings.log.objects import list_log, write_events
 from driftwarden.gate.documents import ApprovalRequest, RunOutcome, RunStatus
 from driftwarden.gate.keys import build_run_id
 from driftwarden.remediation.model.plan import PlanContent

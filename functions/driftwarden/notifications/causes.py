@@ -11,9 +11,14 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 from driftwarden.core.errors import RoleNotAssumed
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.facts import Problem
-from driftwarden.findings.model import SCAN_FAILURE_ID, SUPPRESSED_STATES, ConfirmedValue, TrackedFinding
-from driftwarden.findings.sent import SentAlert
+from driftwarden.findings.model.facts import Problem
+from driftwarden.findings.model.finding import (
+    SCAN_FAILURE_ID,
+    SUPPRESSED_STATES,
+    ConfirmedValue,
+    TrackedFinding,
+)
+from driftwarden.findings.model.sent import SentAlert
 from driftwarden.notifications.changes import FindingChanges
 from driftwarden.reports.document import Notice
 

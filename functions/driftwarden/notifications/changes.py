@@ -8,11 +8,11 @@ from typing import Final
 
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.edits import AuthorState, Edit
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import END_REASONS, FindingState, TrackedFinding
-from driftwarden.findings.revisions import MAX_DEFERRAL
-from driftwarden.findings.sent import SentAlert
+from driftwarden.findings.model.edits import AuthorState, Edit
+from driftwarden.findings.model.finding import END_REASONS, FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import SentAlert
+from driftwarden.findings.tracking.revisions import MAX_DEFERRAL
 from driftwarden.notifications.digest.queue import ChangeAction
 
 UNKNOWN_AUTHOR: Final = "unknown"

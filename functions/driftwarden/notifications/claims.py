@@ -12,9 +12,9 @@ from typing import Final, TypeVar
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.facts import FactRecord
-from driftwarden.findings.sent import SentRecord
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.storage.store import StoredRecord
 
 CLAIM_TIMEOUT: Final = timedelta(minutes=5)
 """After this time, another sender takes over, because the first one may have crashed."""

@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import StackId
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.notifications.causes import Route
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.location import ReportLocation

@@ -17,10 +17,10 @@ from itertools import chain, islice
 from typing import TypeVar
 
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.facts import FactRecord
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.sent import Incident
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import Incident
+from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.context import SenderContext

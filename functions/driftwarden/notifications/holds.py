@@ -11,7 +11,7 @@ from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.model.sent import SentRecord
 from driftwarden.notifications.causes import Hold, Route, Silence, Update, compute_id
 from driftwarden.notifications.situation import Situation
 

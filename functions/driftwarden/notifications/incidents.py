@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.core.model import StackId
-from driftwarden.findings.sent import Incident, IncidentMember
+from driftwarden.findings.model.sent import Incident, IncidentMember
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import UNGROUPED, Grouping, Message
 from driftwarden.reports.storage.keys import build_stack_path, encode_segment

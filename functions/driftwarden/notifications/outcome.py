@@ -8,9 +8,9 @@ from typing import Generic, TypeVar
 
 from driftwarden.core.errors import DriftwardenError, NoSubscriber, summarize_error
 from driftwarden.core.model import StackId
-from driftwarden.findings.facts import FactRecord
-from driftwarden.findings.sent import Incident
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.sent import Incident
+from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.grouping import Message
 from driftwarden.secrets.redact import Redactor

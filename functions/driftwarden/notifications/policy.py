@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from driftwarden.core.grouping import group_by
-from driftwarden.findings.sent import IncidentMember, SentRecord
+from driftwarden.findings.model.sent import IncidentMember, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Silence, Update
 from driftwarden.notifications.grouping import Message, group_updates
 from driftwarden.notifications.holds import HoldRules

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 from driftwarden.core.errors import NoSubscriber
 from driftwarden.core.grouping import group_by
-from driftwarden.findings.facts import FactRecord
-from driftwarden.findings.sent import Incident, IncidentMember
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.sent import Incident, IncidentMember
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message

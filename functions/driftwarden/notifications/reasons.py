@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.sent import IN_DIGEST, SentAlert, SentRecord
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import IN_DIGEST, SentAlert, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.reminders import EVERY_SCAN, get_reminder_period

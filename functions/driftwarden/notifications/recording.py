@@ -10,9 +10,9 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
-from driftwarden.findings.facts import FactRecord, Problem
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.sent import IncidentMember
+from driftwarden.findings.model.facts import FactRecord, Problem
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import IncidentMember
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.update_builder import get_notice_id, get_sent_alerts
 

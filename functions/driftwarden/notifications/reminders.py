@@ -12,7 +12,7 @@ from typing import Final, TypeAlias
 
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.grouping import group_by
-from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.model.sent import SentRecord
 from driftwarden.notifications.causes import DAILY, WEEKLY, Route, Update
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.situation import DAY, WEEK, Situation

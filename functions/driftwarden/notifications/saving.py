@@ -17,10 +17,10 @@ from typing import Final, Generic, TypeVar
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import StackId
-from driftwarden.findings.facts import FactRecord, build_delivery_problem
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.sent import Incident, IncidentMember, SentRecord
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.model.facts import FactRecord, build_delivery_problem
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import Incident, IncidentMember, SentRecord
+from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.notifications.causes import Hold, Route, Update, compute_id
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message

@@ -12,7 +12,7 @@ from enum import IntEnum, auto
 from itertools import takewhile
 
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.sent import IN_DIGEST, SentRecord
+from driftwarden.findings.model.sent import IN_DIGEST, SentRecord
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 from driftwarden.notifications.known_authors import KnownAuthors

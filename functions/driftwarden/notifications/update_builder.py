@@ -12,17 +12,17 @@ from typing import Any
 
 from driftwarden.core.exit_codes import DRIFTED, INCOMPLETE, combine_exit_codes
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.facts import FactRecord
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import (
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.finding import (
     COVERAGE_GAP_ID,
     SUPPRESSED_STATES,
     ConfirmedValue,
     FindingState,
     TrackedFinding,
 )
-from driftwarden.findings.parts import Closure
-from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import Closure
+from driftwarden.findings.model.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Cause, Change, Hold, Route, Update, compute_id, get_cause
 from driftwarden.notifications.changes import ChangeReader
 from driftwarden.reports.document import Notice

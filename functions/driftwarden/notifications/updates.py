@@ -16,10 +16,10 @@ from functools import partial
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.facts import FactRecord, Problem
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
-from driftwarden.findings.sent import IN_DIGEST, SentAlert
+from driftwarden.findings.model.facts import FactRecord, Problem
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import IN_DIGEST, SentAlert
 from driftwarden.notifications.causes import (
     DAILY,
     ENDED_PROBLEM,
@@ -277,7 +277,7 @@ def _was_replaced_by_ignored_value(finding: TrackedFinding, sent: SentAlert) -> 
     """Return whether the only revisions since an alert are a value that a rule hides, and the end.
 
     The hidden value has a revision because its author was confirmed late, which the scanner handles in
-    `findings/ends.py`. A route that knows the value before it needs only the end.
+    `findings/tracking/ends.py`. A route that knows the value before it needs only the end.
     """
     if finding.state is not FindingState.OVERWRITTEN or finding.revisions.number != sent.revision + 2:
         return False

@@ -15,10 +15,10 @@ from enum import Enum, auto
 from functools import partial
 
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.facts import RUNS_BEFORE_URGENT, FactRecord, Problem
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import SCAN_FAILURE_ID, ConfirmedValue, TrackedFinding
-from driftwarden.findings.sent import SentAlert
+from driftwarden.findings.model.facts import RUNS_BEFORE_URGENT, FactRecord, Problem
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID, ConfirmedValue, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import SentAlert
 from driftwarden.notifications.causes import Cause, Route, Update, compute_id, get_cause
 from driftwarden.notifications.update_builder import UpdateBuilder, is_live
 from driftwarden.reports.document import Notice

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import Window, shift_timestamp
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.operations import get_field
 from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.unmanaged.creations import CREATED_TYPES, Creation, join_windows, list_creations

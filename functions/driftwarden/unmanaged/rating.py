@@ -25,8 +25,8 @@ from driftwarden.core.model import (
     StateOrigin,
 )
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingEnd, FindingState
+from driftwarden.findings.model.finding import FindingEnd, FindingState
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

@@ -10,8 +10,8 @@ from typing import Any, Final
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.findings.edits import Author
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import (
     get_resource_names,

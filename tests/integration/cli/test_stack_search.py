@@ -16,7 +16,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, StateBucketError, StateError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
-from driftwarden.findings.model import SCAN_FAILURE_ID
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID
 from driftwarden.gate.client import ApprovalClient
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -16,7 +16,7 @@ from coordinate_fleet.clients import create_discovery_clients
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, UsageError
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.facts import Problem
+from driftwarden.findings.model.facts import Problem
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.notifications.alert.message import MAX_BYTES
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -14,11 +14,11 @@ from driftwarden.core.errors import UnsupportedVersion
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.findings.event import FindingEvent
-from driftwarden.findings.facts import AccountRecord
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.rules import RuleRecord
-from driftwarden.findings.scan_lease import _StoredLease
+from driftwarden.findings.log.event import FindingEvent
+from driftwarden.findings.model.facts import AccountRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.storage.scan_lease import _StoredLease
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import FleetReport

@@ -14,7 +14,7 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.rules.rule_file import parse_rules
-from driftwarden.findings.authors import MAX_EDITS
+from driftwarden.findings.authors.recording import MAX_EDITS
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import MemoryFleet

@@ -78,7 +78,7 @@ def test_newly_declared_gap_is_no_loss(stack: EditedStack) -> None:
 
 
 def test_gap_that_an_upgrade_finds_is_no_loss(stack: EditedStack, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.findings.coverage.__version__", "next")
+    monkeypatch.setattr("driftwarden.findings.health.coverage.__version__", "next")
     gap = Gap(path=("VisibilityTimeout",), reason="this release cannot compare it")
     monkeypatch.setattr(
         "driftwarden.scan.resource.scanner.find_gaps",
@@ -90,7 +90,7 @@ def test_gap_that_an_upgrade_finds_is_no_loss(stack: EditedStack, monkeypatch: p
 def test_upgrade_does_not_hide_the_loss_of_a_deployment(
     stack: EditedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("driftwarden.findings.coverage.__version__", "next")
+    monkeypatch.setattr("driftwarden.findings.health.coverage.__version__", "next")
     stack.declare("Queue", VisibilityTimeout=UNKNOWN)
     assert stack.list_notices()
 

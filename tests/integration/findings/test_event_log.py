@@ -12,8 +12,8 @@ import duckdb
 import jsonschema
 import pytest
 
-from driftwarden.findings import event
-from driftwarden.findings.edits import Author, AuthorState, Writer
+from driftwarden.findings.log import event
+from driftwarden.findings.model.edits import Author, AuthorState, Writer
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from scripts.generate.json_schemas import render_schema
 from tests.support.cli.runner import invoke_cli_without_capsys

@@ -11,8 +11,8 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.memory_aws import MANAGED, build_policy
 from tests.support.memory.watched_stack import (

@@ -12,7 +12,7 @@ import pytest
 from driftwarden.core.errors import PublishError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import SourceKind, StackId
-from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.notices.rules import RuleRecord
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import MemoryFleet

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.state.acceptances import AcceptanceDocument
 from driftwarden.version import __version__
 from tests.support.cli.runner import invoke_cli_without_capsys

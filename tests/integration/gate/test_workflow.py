@@ -19,9 +19,9 @@ from driftwarden.core.errors import (
 )
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.parts import (
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import (
     Timeline,
 )
 from tests.support.gate.actions import approve_and_execute

@@ -23,7 +23,7 @@ from hypothesis.stateful import (
 
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import DIGEST_PAGES
 from tests.support.memory.change_check import ChangeCheck

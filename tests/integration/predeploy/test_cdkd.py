@@ -10,7 +10,7 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.findings.model import END_REASONS, FindingState
+from driftwarden.findings.model.finding import END_REASONS, FindingState
 from tests.support.cloudformation.assembly import get_verdicts, write_assembly
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import ShopStack, deploy, edit, queue, run, shop

@@ -79,7 +79,7 @@ def test_page_that_cannot_be_rendered_is_announced_once(
     [
         "reports.formats.html.format_diff_side",
         "reports.sentence.narrow_change",
-        "findings.conversion.narrow_change",
+        "findings.tracking.conversion.narrow_change",
     ],
 )
 def test_values_that_cannot_be_formatted_are_left_out(

@@ -9,7 +9,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, Suppression
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel
-from driftwarden.findings.evidence import ScanEvidence, ScanInputs
+from driftwarden.findings.tracking.evidence import ScanEvidence, ScanInputs
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanFailure, ScanMetadata, ScanReport
 from driftwarden.secrets import Redactor

@@ -10,10 +10,10 @@ from typing import Any
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import NotComparedCause, Outcome, StateOrigin
-from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
-from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.notifications.alert.model import AlertFinding, AlertNotice
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.context import StoredReport

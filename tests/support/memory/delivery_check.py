@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError
 
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model import OPEN_STATES
+from driftwarden.findings.model.finding import OPEN_STATES
 from driftwarden.notifications.digest.queue import ChangeBatch, QueuedChange
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import DIGEST_QUEUE

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import StackId
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.storage.keys import build_history_key
 from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
 from tests.support.memory.memory_aws import ACCOUNT, MANAGED, build_client_error

@@ -21,7 +21,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.findings.lifecycle import mark_reverted
-from driftwarden.findings.store import load_history
+from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.storage import keys
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.registry import get_declaration

@@ -16,10 +16,10 @@ from jsonschema import Draft202012Validator
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.property_paths import overlaps
-from driftwarden.findings.evidence import ScanEvidence, ScanInputs
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
-from driftwarden.findings.model import FindingEnd, FindingState
+from driftwarden.findings.model.finding import FindingEnd, FindingState
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.evidence import ScanEvidence, ScanInputs
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.alert.model import AlertDocument

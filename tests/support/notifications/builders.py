@@ -9,13 +9,13 @@ from typing import Any, Final
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.facts import Problem
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import ConfirmedValue, FindingState, Revisions, TrackedFinding
-from driftwarden.findings.parts import (
+from driftwarden.findings.model.facts import Problem
+from driftwarden.findings.model.finding import ConfirmedValue, FindingState, Revisions, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import (
     Timeline,
 )
-from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.findings.model.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Cause, Change, Update
 from driftwarden.reports.document import Notice
 

@@ -7,9 +7,9 @@ from typing import Any, TypeVar
 from unittest.mock import Mock
 
 from driftwarden.core.errors import PublishError
-from driftwarden.findings.facts import FactRecord
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import StoredRecord, load_history, locate_record
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import StoredRecord, load_history, locate_record
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
 from driftwarden.reports.storage.keys import build_history_key

@@ -9,7 +9,7 @@ from unittest.mock import patch
 
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.findings.scan_lease import NOTHING_UNSAVED
+from driftwarden.findings.storage.scan_lease import NOTHING_UNSAVED
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.location import ReportLocation
 from runtime.environment import ScannerEnvironment

@@ -18,8 +18,8 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import load_history
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -28,9 +28,9 @@ from driftwarden.core.model import (
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.parts import Timeline, TrackedEvidence
-from driftwarden.findings.value_hashes import hash_shown_value
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.parts import Timeline, TrackedEvidence
+from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.remediation.accept import build_entry
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.evaluate.evaluation import StackEvaluator

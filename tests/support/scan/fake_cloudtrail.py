@@ -13,8 +13,8 @@ from botocore.exceptions import ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.findings.edits import Author
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from driftwarden.scan.cloudtrail.event_history import EventHistory

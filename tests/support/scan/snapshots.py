@@ -27,9 +27,9 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.property_paths import iter_leaves, map_leaves
 from driftwarden.core.unknown_values import format_unknown
-from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.parts import Timeline, TrackedEvidence
-from driftwarden.findings.value_hashes import hash_shown_value
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.parts import Timeline, TrackedEvidence
+from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.prefetch_cache import PrefetchedResponses
 from driftwarden.scan.read.quotas import RateLimiter

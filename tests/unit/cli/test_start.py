@@ -11,7 +11,7 @@ import pytest
 LAZY_MODULES = {
     "driftwarden.fleet": "only needed for commands that look up the deployment",
     "driftwarden.gate": "only needed for the revert commands",
-    "driftwarden.findings.model": "only needed for finding history",
+    "driftwarden.findings.model.finding": "only needed for finding history",
     "driftwarden.remediation.permissions.actions": "only needed for the permissions command",
     "driftwarden.remediation": "only needed for --accept and --revert",
     "driftwarden.reports.document": "only needed to save reports",

@@ -14,10 +14,10 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.edits import Author, AuthorState
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.parts import (
+from driftwarden.findings.model.edits import Author, AuthorState
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import (
     Assessment,
     Timeline,
 )

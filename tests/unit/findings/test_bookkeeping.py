@@ -9,12 +9,12 @@ from typing import Any
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import NotComparedCause, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
-from driftwarden.findings.destroyed import detect_destroyed
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.health.scan_times import record_scan
 from driftwarden.findings.lifecycle import mark_reverted, restore_findings
-from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.outbox import queue_events
-from driftwarden.findings.rules import (
+from driftwarden.findings.log.outbox import queue_events
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.notices.rules import (
     RuleRecord,
     describe_rule,
     hash_rule,
@@ -22,8 +22,8 @@ from driftwarden.findings.rules import (
     rate_removal,
     track_rules,
 )
-from driftwarden.findings.scan_times import record_scan
 from driftwarden.findings.schedule import track_schedule
+from driftwarden.findings.tracking.destroyed import detect_destroyed
 from driftwarden.reports.document import ScanFailure, ScanReport
 from tests.support.findings.scans import (
     DEPLOYING,

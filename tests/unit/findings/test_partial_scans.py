@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import Outcome
-from driftwarden.findings import store as history_store
+from driftwarden.findings.storage import store as history_store
 from driftwarden.fleet.rows import build_row
 from driftwarden.reports.document import ScanReport
 from tests.support.findings.timelines import (

@@ -9,9 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.facts import build_delivery_problem
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import (
+from driftwarden.findings.model.facts import build_delivery_problem
+from driftwarden.findings.model.finding import (
     COVERAGE_GAP_ID,
     SCAN_FAILURE_ID,
     ConfirmedValue,
@@ -19,11 +18,12 @@ from driftwarden.findings.model import (
     Revisions,
     TrackedFinding,
 )
-from driftwarden.findings.parts import (
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import (
     Timeline,
 )
+from driftwarden.findings.model.sent import SentAlert, SentRecord
 from driftwarden.findings.schedule import is_scan_due
-from driftwarden.findings.sent import SentAlert, SentRecord
 from tests.support.notifications.builders import change_finding
 
 EARLIER, SCANNED, NOW = "2026-03-01T20:00:00Z", "2026-03-01T23:59:00Z", "2026-03-02T00:01:00Z"

@@ -14,7 +14,7 @@ from coordinate_fleet.problems import track_discovery
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind, StackId, StackRef
-from driftwarden.findings.facts import Problem
+from driftwarden.findings.model.facts import Problem
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.discovery import InventoryChanges, refresh_inventory
 from driftwarden.fleet.inventory import MemberAccounts, StackInventory

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any
 
-from driftwarden.findings.event import FindingEvent
+from driftwarden.findings.log.event import FindingEvent
 from driftwarden.gate.event_log import list_open_requests, log_outcome, log_request
 from tests.support.gate.builders import (
     make_decision,

@@ -7,7 +7,7 @@ from typing import Final
 
 import pytest
 
-from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
 from driftwarden.notifications.causes import get_cause
 from tests.support.notifications.builders import (
     CRITICAL,

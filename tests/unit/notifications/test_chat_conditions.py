@@ -8,8 +8,8 @@ from typing import Final
 import pytest
 
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.facts import AccountRecord
-from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.findings.model.facts import AccountRecord
+from driftwarden.findings.model.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import DAILY, Hold, Route, Update
 from driftwarden.notifications.delivery import deliver
 from driftwarden.notifications.policy import decide

@@ -8,9 +8,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from driftwarden.findings.facts import AccountRecord
-from driftwarden.findings.model import FindingState
-from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.model.facts import AccountRecord
+from driftwarden.findings.model.finding import FindingState
+from driftwarden.findings.model.sent import SentRecord
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.causes import DAILY, WEEKLY, Change, Hold, Route, Update
 from driftwarden.notifications.claims import claim_record

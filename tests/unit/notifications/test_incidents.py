@@ -11,9 +11,9 @@ from botocore.exceptions import ClientError
 
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import StackId
-from driftwarden.findings.facts import AccountRecord, FactRecord
-from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState
-from driftwarden.findings.sent import Incident, IncidentMember, SentRecord
+from driftwarden.findings.model.facts import AccountRecord, FactRecord
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState
+from driftwarden.findings.model.sent import Incident, IncidentMember, SentRecord
 from driftwarden.notifications.alert.alarm import Alarm
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.alert.message import MAX_BYTES

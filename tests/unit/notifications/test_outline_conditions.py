@@ -11,9 +11,9 @@ import pytest
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
-from driftwarden.findings.facts import FactRecord
-from driftwarden.findings.model import SUPPRESSED_STATES, FindingState, TrackedFinding
-from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.finding import SUPPRESSED_STATES, FindingState, TrackedFinding
+from driftwarden.findings.notices.rules import RuleRecord
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.causes import ENDED_PROBLEM, Cause, Route, Update

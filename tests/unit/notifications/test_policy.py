@@ -15,11 +15,11 @@ from driftwarden.core.errors import StateNotFound
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import Severity, SeverityLevel, StackId, StackRef, StateOrigin
-from driftwarden.findings.edits import Author, AuthorQuery, AuthorState
-from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.facts import FactRecord, Problem
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState
+from driftwarden.findings.model.facts import FactRecord, Problem
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import DeliveryPlan, decide

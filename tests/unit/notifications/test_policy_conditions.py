@@ -9,7 +9,7 @@ from typing import Final
 import pytest
 
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.model.sent import SentRecord
 from driftwarden.notifications import reminders
 from driftwarden.notifications.causes import DAILY, WEEKLY, Hold, Route, Update, compute_id
 from driftwarden.notifications.changes import FindingChange, FindingChanges

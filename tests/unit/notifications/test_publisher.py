@@ -13,7 +13,7 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, Severity, SeverityLevel
-from driftwarden.findings import store as history_store
+from driftwarden.findings.storage import store as history_store
 from driftwarden.reports.storage.keys import build_html_key
 from driftwarden.secrets.redact import Redactor
 from tests.support.notifications.alerts import format_email

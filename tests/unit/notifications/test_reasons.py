@@ -9,9 +9,9 @@ import pytest
 
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
-from driftwarden.findings.sent import IN_DIGEST, SentAlert, SentRecord
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import IN_DIGEST, SentAlert, SentRecord
 from driftwarden.notifications.causes import Hold
 from driftwarden.notifications.reasons import explain_alerts
 from driftwarden.notifications.situation import Situation

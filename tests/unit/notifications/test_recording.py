@@ -8,8 +8,8 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.findings.facts import AccountRecord, FactRecord
-from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.model.facts import AccountRecord, FactRecord
+from driftwarden.findings.model.sent import SentRecord
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.recording import record_updates

@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.finding_status import ChangeActor, FindingStatus
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
-from driftwarden.findings.model import FindingState
+from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.alert.model import (
     AlertCause,
     AlertDocument,

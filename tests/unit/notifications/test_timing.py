@@ -11,12 +11,12 @@ import pytest
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.authors import MAX_EDITS
-from driftwarden.findings.edits import Author, AuthorState, Edit, Writer
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingState
-from driftwarden.findings.revisions import add_end, add_value
-from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.authors.recording import MAX_EDITS
+from driftwarden.findings.model.edits import Author, AuthorState, Edit, Writer
+from driftwarden.findings.model.finding import FindingState
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.tracking.revisions import add_end, add_value
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates

@@ -8,11 +8,11 @@ from typing import Final
 
 import pytest
 
-from driftwarden.findings.edits import Author, AuthorState, Edit
-from driftwarden.findings.facts import AccountRecord, FactRecord
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingState, TrackedFinding
-from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.findings.model.edits import Author, AuthorState, Edit
+from driftwarden.findings.model.facts import AccountRecord, FactRecord
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import DAILY, WEEKLY, Route, Update
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import Situation

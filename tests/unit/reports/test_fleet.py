@@ -13,9 +13,9 @@ import pytest
 from driftwarden.core.errors import StateUnreadable
 from driftwarden.core.model import SeverityLevel, StackId, StackRef
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.fleet import page as fleet_pages
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import (

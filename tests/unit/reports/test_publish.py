@@ -13,8 +13,8 @@ import pytest
 
 from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.model import StackRef
-from driftwarden.findings import store as history_store
-from driftwarden.findings.scan_lease import LeaseAcquired, acquire_lease, release_lease
+from driftwarden.findings.storage import store as history_store
+from driftwarden.findings.storage.scan_lease import LeaseAcquired, acquire_lease, release_lease
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.sinks.sns import publish_alert
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -12,7 +12,7 @@ import pytest
 
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.model import ResourceState
-from driftwarden.findings.coverage import encode_coverage, find_uncompared_paths, is_no_longer_compared
+from driftwarden.findings.health.coverage import encode_coverage, find_uncompared_paths, is_no_longer_compared
 from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.resources.services.lambda_ import function
 from driftwarden.scan.resource.costly_reads import describe_omitted_reads

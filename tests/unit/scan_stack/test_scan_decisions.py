@@ -12,7 +12,7 @@ import pytest
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import ResourceState, StackState, StateOrigin
-from driftwarden.findings.model import FindingState
+from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from driftwarden.reports.document import ScanFailure, ScanReport
 from runtime.scan_event import ScanEvent

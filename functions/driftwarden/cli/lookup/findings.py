@@ -10,9 +10,9 @@ from driftwarden.cli.session import CommandSession, StateLocation
 from driftwarden.core.finding_ids import complete_id, find_stack, is_finding_id
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import StackId
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import TrackedFinding
-from driftwarden.findings.store import load_supported_history
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.latest import load_latest_report, load_report_at

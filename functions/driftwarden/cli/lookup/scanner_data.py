@@ -16,8 +16,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.model import SourceKind, StackId, StackState
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import load_history
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.watched import WatchedStacks
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.storage.keys import HISTORIES

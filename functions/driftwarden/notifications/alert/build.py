@@ -12,8 +12,8 @@ from typing import Any, Final
 
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
-from driftwarden.findings.facts import FactRecord
-from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.notices.rules import RuleRecord
 from driftwarden.notifications.alert.classification import get_change, get_exit_status, get_kind, get_severity
 from driftwarden.notifications.alert.commands import build_step_fields, get_rule_file_source
 from driftwarden.notifications.alert.entries import EntryBuilder, EntryLists

@@ -9,8 +9,8 @@ from typing import Final, get_args
 
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE, combine_exit_codes
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.facts import Problem
-from driftwarden.findings.model import FindingState
+from driftwarden.findings.model.facts import Problem
+from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.alert.model import AlertChange, AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan
 

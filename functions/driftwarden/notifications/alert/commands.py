@@ -11,7 +11,7 @@ from driftwarden.core.installation import get_installation
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
-from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.notifications.alert.findings import report_missing
 from driftwarden.notifications.alert.model import AlertKind, AlertRevertRequest
 from driftwarden.notifications.alert.notes import is_rule_file_invalid

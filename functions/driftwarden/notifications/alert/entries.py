@@ -16,8 +16,8 @@ from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import Severity, StackId
-from driftwarden.findings.facts import Problem
-from driftwarden.findings.model import FindingState
+from driftwarden.findings.model.facts import Problem
+from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.alert.findings import describe_finding
 from driftwarden.notifications.alert.model import (
     MAX_NAME_LENGTH,

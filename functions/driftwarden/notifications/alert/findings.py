@@ -12,7 +12,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import Severity, StackId
-from driftwarden.findings.model import SUPPRESSED_STATES, TrackedFinding
+from driftwarden.findings.model.finding import SUPPRESSED_STATES, TrackedFinding
 from driftwarden.notifications.alert.loader import AlertLoader
 from driftwarden.notifications.alert.model import MAX_TEXT_LENGTH, AlertFinding
 from driftwarden.notifications.context import StoredReport

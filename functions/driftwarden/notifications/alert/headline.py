@@ -18,7 +18,7 @@ from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.notifications.alert.classification import get_severity
 from driftwarden.notifications.alert.entries import EntryBuilder, get_entry_update
 from driftwarden.notifications.alert.message import Headline

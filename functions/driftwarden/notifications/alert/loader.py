@@ -14,8 +14,8 @@ from typing import Final, NamedTuple
 from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import StackId
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import ConfirmedValue, TrackedFinding
+from driftwarden.findings.model.finding import ConfirmedValue, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.notifications.update_builder import describe_transient

@@ -11,7 +11,7 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.json_model import JsonModel
 from driftwarden.core.model import ABSENT, NotComparedCause, Severity, SeverityLevel, SourceKind
-from driftwarden.findings.model import FindingState
+from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.grouping import Grouping
 from driftwarden.reports.document import ScanSummary
 from driftwarden.reports.records import Record, StoredActor, StoredSuppression

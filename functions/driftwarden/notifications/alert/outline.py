@@ -10,8 +10,8 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.notifications.alert.loader import AlertLoader
 from driftwarden.notifications.alert.ordering import list_stacks, sort_by_cause
 from driftwarden.notifications.causes import Update

@@ -11,7 +11,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model import OPEN_STATES, SUPPRESSED_STATES
+from driftwarden.findings.model.finding import OPEN_STATES, SUPPRESSED_STATES
 from driftwarden.notifications.alert.model import AlertCause, AlertDocument, AlertFinding, AlertNotice
 from driftwarden.notifications.alert.notes import format_extent
 from driftwarden.notifications.alert.text_entries import format_entry

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.truncate import find_excerpt_start, format_json, shorten_middle
 from driftwarden.core.model import ABSENT
-from driftwarden.findings.model import OPEN_STATES, SUPPRESSED_STATES, FindingState
+from driftwarden.findings.model.finding import OPEN_STATES, SUPPRESSED_STATES, FindingState
 from driftwarden.notifications.alert.findings import report_missing
 from driftwarden.notifications.alert.model import AlertError, AlertFinding, AlertGap, AlertNotice
 

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.unmanaged import UNMANAGED_PATH
-from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.notifications.alert.model import DigestAction
 from driftwarden.notifications.digest.queue import QueuedChange
 

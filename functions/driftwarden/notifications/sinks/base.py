@@ -14,8 +14,8 @@ from typing import Any, Final
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import summarize_error
 from driftwarden.core.formatting.names import join_names
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.updates import FindingUpdate, iter_pending_updates
 from driftwarden.reports.display import format_location

@@ -18,7 +18,7 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.json_model import JsonModel
 from driftwarden.core.model import SeverityLevel, SourceKind
-from driftwarden.findings.model import SCAN_FAILURE_ID
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.base import Sink
 from driftwarden.notifications.sinks.updates import FindingUpdate, UpdateKind

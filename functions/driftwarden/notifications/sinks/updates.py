@@ -14,10 +14,10 @@ from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.findings import Finding
-from driftwarden.findings.destroyed import close_if_destroyed
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import COVERAGE_GAP_ID, FindingState, TrackedFinding
-from driftwarden.findings.store import StoredRecord
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.tracking.destroyed import close_if_destroyed
 from driftwarden.reports.document import ScanReport
 
 UpdateKind: TypeAlias = Literal["new", "changed", "accepted", "resolved"]

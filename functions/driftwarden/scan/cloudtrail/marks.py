@@ -18,7 +18,7 @@ from driftwarden.core.formatting.timestamps import Window, shift_timestamp, subt
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.scan.cloudtrail.attribution.operations import (
     EC2,
     EC2_MANAGERS,

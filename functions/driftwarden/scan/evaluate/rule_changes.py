@@ -21,9 +21,9 @@ from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.core.rules.ignore_rules import FileRule, TrustedAccount
 from driftwarden.core.rules.rule_file import RuleFile
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.rules import RuleRecord, describe_rule, identify_rule, rate_removal
-from driftwarden.findings.store import StoredRecord, locate_record
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.notices.rules import RuleRecord, describe_rule, identify_rule, rate_removal
+from driftwarden.findings.storage.store import StoredRecord, locate_record
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.keys import build_rule_record_key
 from driftwarden.reports.storage.s3 import ReportBucket

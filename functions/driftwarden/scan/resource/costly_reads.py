@@ -12,7 +12,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 
 if TYPE_CHECKING:
-    from driftwarden.findings.model import TrackedFinding
+    from driftwarden.findings.model.finding import TrackedFinding
 
 
 def list_costly_reads(resource_type: str) -> list[str]:

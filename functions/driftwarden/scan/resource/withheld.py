@@ -1,8 +1,8 @@
 """Describes denied reads, and recognizes those that Driftwarden's default role lacks on purpose.
 
 For example, a scanner may not decrypt the variables of a function that has a customer managed key. That gap
-is announced once (see `findings/withheld.py`). The CLI uses the caller's permissions, so it still exits
-with 2.
+is announced once (see `findings/health/withheld.py`). The CLI uses the caller's permissions, so it still
+exits with 2.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import contains_unknown
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
 from driftwarden.scan.resource.rating import DifferenceRater

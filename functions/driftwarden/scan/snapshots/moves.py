@@ -24,9 +24,9 @@ from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, ResourceState, StackId
-from driftwarden.findings.handover import Handover, release_findings
-from driftwarden.findings.model import SUPPRESSED_STATES, FindingEnd, FindingState, TrackedFinding
-from driftwarden.findings.store import load_history
+from driftwarden.findings.model.finding import SUPPRESSED_STATES, FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.storage.store import load_history
+from driftwarden.findings.tracking.handover import Handover, release_findings
 from driftwarden.reports.storage.keys import build_snapshot_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.registry import select_reader

@@ -22,7 +22,7 @@ from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
-from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.pending import apply_pending_values

@@ -13,7 +13,7 @@ from driftwarden.core.formatting.names import format_s3_uri, format_stack_name
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.store import load_history
+from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.storage.keys import build_snapshot_backup_key, build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.cloudtrail.event_history import EventHistory

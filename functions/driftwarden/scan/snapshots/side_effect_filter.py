@@ -17,8 +17,8 @@ from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.property_paths import overlaps
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
 from driftwarden.scan.resource.rating import DifferenceRater

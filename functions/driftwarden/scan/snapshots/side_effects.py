@@ -18,8 +18,8 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import ResourceState
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.scanner import ResourceScanner

@@ -18,11 +18,11 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId, StackState
-from driftwarden.findings.handover import Handover, receive_findings
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import restore_findings
-from driftwarden.findings.model import FindingEnd, TrackedFinding
-from driftwarden.findings.store import load_history
+from driftwarden.findings.model.finding import FindingEnd, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_history
+from driftwarden.findings.tracking.handover import Handover, receive_findings
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.resource.costly_reads import complete_abridged_reads

@@ -12,7 +12,7 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.schedule import is_scan_due
 from tests.support.cloudformation.account import REGION, Account
 from tests.support.handlers.deployed import SCANNER_CLOCK_USERS

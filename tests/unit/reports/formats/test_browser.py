@@ -11,9 +11,9 @@ import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
-from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import build_fleet_report
 from driftwarden.fleet.rows import build_row, build_unscanned_row

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, SourceKind, StackId
-from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.storage.keys import build_history_key, build_move_index_key, build_snapshot_key
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error

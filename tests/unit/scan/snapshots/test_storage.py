@@ -14,7 +14,7 @@ from driftwarden.core.errors import PublishError, StateError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Acceptance, NotComparedCause, StackId, UnreadableRow
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.model import FindingState
+from driftwarden.findings.model.finding import FindingState
 from driftwarden.reports.storage.keys import build_history_key, build_snapshot_backup_key, build_snapshot_key
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.bucket_objects import SnapshotObjects

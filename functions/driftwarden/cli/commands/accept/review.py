@@ -16,9 +16,9 @@ from driftwarden.core.advice import format_cli_command
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import StackId, StackRef
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import TrackedFinding
-from driftwarden.findings.value_hashes import has_redacted_value
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.settings import ScanSettings

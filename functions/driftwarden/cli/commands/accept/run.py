@@ -22,7 +22,7 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SourceKind
 from driftwarden.core.property_paths import is_within
-from driftwarden.findings.store import load_history
+from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.fleet.watched import WatchedStacks
 from driftwarden.remediation.accept import build_entry, find_refusal

@@ -7,9 +7,9 @@ from dataclasses import dataclass, field, replace
 
 from driftwarden.core.findings import ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.findings.edits import Author
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.scan.explanation import Explanation
 

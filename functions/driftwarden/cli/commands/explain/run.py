@@ -40,9 +40,9 @@ from driftwarden.core.model import (
     StackState,
     UnsupportedResource,
 )
-from driftwarden.findings.edits import Author
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
+from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands, list_state_options

@@ -17,9 +17,9 @@ from driftwarden.core.formatting.timestamps import format_age, format_timestamp,
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import TrackedFinding
-from driftwarden.findings.store import load_supported_history
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.deployment import FleetScanTarget, ScanTarget
 from driftwarden.fleet.settings import ScannerSettings

@@ -16,8 +16,8 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Outcome, SourceKind
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.display import format_resource, sort_findings, sort_suppressed
 from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.rule_text import format_ignore_rule

@@ -20,11 +20,11 @@ from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import UsageError
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.event import FindingEvent
-from driftwarden.findings.log import LogObject, list_log
-from driftwarden.findings.model import END_REASONS, FindingState
-from driftwarden.findings.outbox import queue_events
-from driftwarden.findings.store import load_history
+from driftwarden.findings.log.event import FindingEvent
+from driftwarden.findings.log.objects import LogObject, list_log
+from driftwarden.findings.log.outbox import queue_events
+from driftwarden.findings.model.finding import END_REASONS, FindingState
+from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.filters import StackFilter
 from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG

@@ -25,9 +25,9 @@ from driftwarden.core.model import ABSENT, ResourceState, SeverityLevel, SourceK
 from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_matches
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.store import load_history
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.display import format_difference, format_levels
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.latest import load_report_at

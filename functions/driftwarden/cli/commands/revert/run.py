@@ -17,7 +17,7 @@ from driftwarden.core.finding_ids import is_finding_id, require_full_id
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery, format_choices, is_pattern
-from driftwarden.findings.store import load_supported_history
+from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.gate.client import ApprovalClient
 from driftwarden.gate.documents import SHORT_ID_LENGTH
 from driftwarden.gate.messages.fields import build_stack_fields

@@ -33,7 +33,7 @@ from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.store import load_history, load_supported_history
+from driftwarden.findings.storage.store import load_history, load_supported_history
 from driftwarden.fleet.alert_state import locate_alert_state, parse_stack_paths
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, translate_aws_errors
 from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner

@@ -22,8 +22,8 @@ from driftwarden.core.construct_paths import is_construct_path
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.event import FindingEvent
-from driftwarden.findings.model import NO_RESOURCE_TYPE
+from driftwarden.findings.log.event import FindingEvent
+from driftwarden.findings.model.finding import NO_RESOURCE_TYPE
 from driftwarden.fleet.account_check import check_account
 from driftwarden.fleet.download import download_pages
 from driftwarden.fleet.filters import StackFilter

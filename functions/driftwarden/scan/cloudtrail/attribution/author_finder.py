@@ -20,10 +20,10 @@ from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed
 from driftwarden.core.model import Path, ResourceState, SourceKind, StackRef, StackState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.property_paths import get_value
-from driftwarden.findings.edits import Author, AuthorQuery, AuthorState, Writer
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import EVENT_HISTORY_LAG, TrackedFinding
-from driftwarden.findings.value_hashes import identify_value
+from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState, Writer
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.scan.cloudtrail.attribution.confirmation import (
     CERTAINTY_BY_EFFECT,
     PropertyWrite,

@@ -20,7 +20,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.property_paths import overlaps
-from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
 from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.hashing import SecretHasher
 from driftwarden.scan.resource.policy_copies import NO_TARGET, assign_target, find_target, isolate_copy

@@ -25,7 +25,7 @@ from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Outcome, Path, Severity
-from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher
 from driftwarden.scan.resource.rating import DifferenceRater

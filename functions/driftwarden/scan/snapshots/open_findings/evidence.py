@@ -20,7 +20,7 @@ from driftwarden.core.evidence import Evidence, Observation
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Severity
-from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

@@ -21,8 +21,8 @@ from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.unknown_values import contains_unknown
-from driftwarden.findings.model import TrackedFinding
-from driftwarden.findings.value_hashes import hash_shown_value
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher, is_hashed

@@ -22,7 +22,7 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.core.unknown_values import contains_unknown
-from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

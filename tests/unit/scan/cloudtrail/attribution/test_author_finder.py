@@ -9,9 +9,9 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.model import ResourceState, SourceKind, StackRef
-from driftwarden.findings.edits import Author, AuthorQuery, AuthorState, Writer
-from driftwarden.findings.parts import Attribution
-from driftwarden.findings.value_hashes import identify_value
+from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState, Writer
+from driftwarden.findings.model.parts import Attribution
+from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
 from tests.support.scan.cloudtrail_records import (
     Record,

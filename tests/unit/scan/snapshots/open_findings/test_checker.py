@@ -20,8 +20,8 @@ from driftwarden.core.model import (
     StackRef,
     StateOrigin,
 )
-from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
-from driftwarden.findings.parts import Closure
+from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.model.parts import Closure
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker, ResourceLocator
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, hash_redacted

@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.model import ABSENT, Outcome
-from driftwarden.findings.model import FindingEnd, FindingState
+from driftwarden.findings.model.finding import FindingEnd, FindingState
 from driftwarden.scan.snapshots.open_findings.decision import (
     describe_end,
     end_unread,

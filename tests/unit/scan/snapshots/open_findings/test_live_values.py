@@ -12,8 +12,8 @@ from driftwarden.core.errors import ReadError
 from driftwarden.core.evidence import Observation
 from driftwarden.core.findings import Gap, GapCause, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path
-from driftwarden.findings.model import ConfirmedValue, Revisions
-from driftwarden.findings.value_hashes import hash_shown_value
+from driftwarden.findings.model.finding import ConfirmedValue, Revisions
+from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.scan.snapshots.open_findings.live_values import (
     LiveValue,
     check_live_value,

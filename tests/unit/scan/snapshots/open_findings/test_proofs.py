@@ -12,7 +12,7 @@ from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.findings.parts import Closure
+from driftwarden.findings.model.parts import Closure
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding, scan_without
 from tests.support.scan.snapshots import BUCKET, FUNCTION, ROLE, TIMEOUT, Scan, build_finding, build_record

@@ -1,0 +1,229 @@
+"""Records the recent revisions of each finding with their authors.
+
+An author comes from CloudTrail event history, which lags by minutes. It can therefore be pending, and each
+later scan looks it up again.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any, Final, Protocol
+
+from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.model import Path, SeverityLevel
+from driftwarden.findings.authors.waiting import can_wait_for_author, is_record_late
+from driftwarden.findings.model.edits import Author, AuthorState, Edit
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import IN_DIGEST
+from driftwarden.findings.model.value_hashes import identify_value
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.revisions import add_value
+
+MAX_EDITS: Final = 10
+_LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="the setting `attribution` is off")
+
+
+class AuthorSource(Protocol):
+    """Reads event history. See `AuthorFinder`."""
+
+    def find(self, finding: Finding) -> Author:
+        """Return the author of a reported finding's live value."""
+
+    def find_new(self, logical_id: str, path: Path, value: Any) -> Author:
+        """Return the author of a value that is no finding, such as a restored one."""
+
+    def refresh(self, logical_id: str, path: Path, author: Author, last_seen: str) -> Author:
+        """Look up an author again unless it is final, for a value that was still live at `last_seen`."""
+
+
+def track_authors(
+    before: FindingHistory, after: FindingHistory, evidence: ScanEvidence, event_history: AuthorSource | None
+) -> FindingHistory:
+    """Return the history `after` a scan, with an edit for each new revision, and with current authors.
+
+    Args:
+        before: The history before the scan.
+        after: The history with the scan's findings and revisions.
+        evidence: The scan.
+        event_history: None if the scan failed, or may not read event history.
+    """
+    tracker = _AuthorTracker(before, evidence, event_history)
+    findings = [tracker.update_author_and_edits(finding) for finding in after.findings]
+    suppressed = [tracker.update_author(finding) for finding in after.suppressed]
+    return after.model_copy(update={"findings": findings, "suppressed": suppressed})
+
+
+class _AuthorTracker:
+    def __init__(
+        self, before: FindingHistory, evidence: ScanEvidence, event_history: AuthorSource | None
+    ) -> None:
+        self._event_history = event_history
+        self._document = evidence.document
+        self._before = before
+        self._evidence = evidence
+        self._known_revisions = {(f.revisions.id, f.revisions.number) for f in before.findings}
+        self._summaries = {(f.revisions.id, f.digest): f.value.summary for f in before.open_findings}
+        self._reported = {self._document.get_key(finding): finding for finding in self._document.findings}
+
+    def update_author_and_edits(self, finding: TrackedFinding) -> TrackedFinding:
+        """Return an open or closed finding with its author and edits."""
+        if finding.is_open:
+            finding = self.update_author(finding)
+        edits = [self._refresh_edit(finding, edit) for edit in finding.revisions.edits]
+        edits = [replace(edit, summary=self._find_past_summary(finding, edit)) for edit in edits]
+        is_recorded = finding.revisions.find_edit(finding.revisions.number) is not None
+        if not is_recorded:
+            created = self._create_edit(finding, edits)
+            if created:
+                edits.append(created)
+
+        kept = tuple(self._update_wait(finding, edit) for edit in edits[-MAX_EDITS:])
+        return replace(finding, revisions=replace(finding.revisions, edits=kept))
+
+    def update_author(self, finding: TrackedFinding) -> TrackedFinding:
+        """Return an open or suppressed finding with the author of its live value."""
+        reported = self._reported.get(finding.key)
+        if self._event_history is None or reported is None or not self._needs_author(finding, reported):
+            return finding
+        author = self._event_history.find(reported)
+        known = finding.attribution
+        if _may_have_been_quiet(finding) and self._has_late_writer(finding, author):
+            # The value gets a new revision, which is judged again.
+            finding = add_value(finding, finding)
+        corrections = known.author_corrections
+        if known.who and author.who and known.who.summary != author.who.summary:
+            corrections += 1
+        return replace(finding, attribution=replace(known, author=author, author_corrections=corrections))
+
+    def _has_late_writer(self, finding: TrackedFinding, author: Author) -> bool:
+        """Return whether a late record has withdrawn a confirmation, or added to a digest's author."""
+        earlier = finding.attribution.author
+        if _has_lost_confirmed_role(earlier, author):
+            return True
+        sent = self._before.sent.alerts.get(finding.revisions.id)
+        if sent is None or sent.grouping != IN_DIGEST or sent.revision != finding.revisions.number:
+            return False
+        keys = {writer.key for writer in author.identities}
+        if earlier:
+            keys -= {writer.key for writer in earlier.identities}
+        return bool(keys)
+
+    def _needs_author(self, finding: TrackedFinding, reported: Finding) -> bool:
+        """Return whether a rule or an alert can use the author. A step of a running deploy has no alert."""
+        if reported.rule_roles:
+            return True
+        is_critical = reported.severity.highest_level is SeverityLevel.CRITICAL
+        return finding.is_open and (is_critical or not self._document.during_deployment)
+
+    def _find_past_summary(self, finding: TrackedFinding, edit: Edit) -> str:
+        """Return what the digest says about a value that came and went while it waited, or ""."""
+        sent = self._before.sent.alerts.get(finding.revisions.id)
+        is_sent = sent is not None and edit.revision <= sent.revision
+        is_live = finding.is_open and edit.digest == finding.digest
+        summary = edit.summary or self._summaries.get((finding.revisions.id, edit.digest), "")
+        if not summary or is_sent or is_live or self._may_have_become_secret(finding, edit):
+            return ""
+        return self._evidence.inputs.redactor.sanitize_text(summary)
+
+    def _may_have_become_secret(self, finding: TrackedFinding, edit: Edit) -> bool:
+        """Return whether a deploy may have followed an edit, because that can make its values secrets."""
+        if not finding.is_open and finding.state is not FindingState.RESOLVED:
+            return True
+        state = self._document.state
+        if state is None or not state.last_modified or self._document.during_deployment:
+            return True
+        return parse_timestamp(state.last_modified) >= parse_timestamp(edit.seen_at)
+
+    def _update_wait(self, finding: TrackedFinding, edit: Edit) -> Edit:
+        """Set `is_pending` and `can_wait`. A deletion or a critical edit does not wait."""
+        is_urgent = finding.kind is Kind.DELETED or edit.level is SeverityLevel.CRITICAL
+        can_wait = not is_urgent and can_wait_for_author(edit, self._before, self._evidence)
+        is_pending = can_wait or is_record_late(edit, self._document.finished_at)
+        if self._event_history is None or self._document.destroyed:
+            is_pending = edit.is_pending  # Only a lookup can show that the author is unknown.
+        if is_pending and edit.author and not edit.author.writers:
+            edit = replace(edit, was_unnamed=True)
+        return replace(edit, can_wait=can_wait, is_pending=is_pending)
+
+    def _create_edit(self, finding: TrackedFinding, earlier: list[Edit]) -> Edit | None:
+        """Return the edit of the last revision, if that is the live value or an end that this scan found."""
+        revisions = finding.revisions
+        edit = Edit(revision=revisions.number, level=finding.level, seen_at=finding.timeline.since)
+        if _has_value_of_last_revision(finding):
+            return self._describe_live_value(finding, edit)
+        is_known = not revisions.number or (revisions.id, revisions.number) in self._known_revisions
+        if is_known or finding.is_open or revisions.current:
+            return None
+
+        if earlier and earlier[-1].digest:
+            edit = replace(edit, level=earlier[-1].level)
+        if finding.state is not FindingState.RESOLVED or finding.closure.end_note:
+            return replace(edit, end=finding.state.value)
+        return replace(edit, author=self._find_undo_author(finding), rule_roles=finding.assessment.rule_roles)
+
+    def _find_undo_author(self, finding: TrackedFinding) -> Author | None:
+        """Return who restored the expected value."""
+        observation = finding.evidence.observation
+        if self._event_history is None or observation is None or not finding.path:
+            return None
+        return self._event_history.find_new(
+            finding.logical_id, parse_path(finding.path), observation.expected
+        )
+
+    def _refresh_edit(self, finding: TrackedFinding, edit: Edit) -> Edit:
+        """Return a stored edit with what is now known about its author."""
+        is_latest = edit.revision == finding.revisions.number
+        if is_latest and _has_value_of_last_revision(finding):
+            return self._describe_live_value(finding, edit)
+        if self._event_history is None or edit.author is None:
+            return edit
+        last_seen = edit.seen_at
+        if self._is_still_live(finding, edit):
+            last_seen = self._document.started_at
+        author = self._event_history.refresh(
+            finding.logical_id, parse_path(finding.path), edit.author, last_seen
+        )
+        return replace(edit, author=author)
+
+    def _describe_live_value(self, finding: TrackedFinding, edit: Edit) -> Edit:
+        """Return the edit of an open finding's value with what this scan knows. Rules can have changed."""
+        edit = replace(edit, digest=finding.digest, author=finding.attribution.author)
+        if reported := self._reported.get(finding.key):
+            edit = replace(
+                edit,
+                level=reported.severity.highest_level,
+                trusted_roles=reported.trusted_roles,
+                rule_roles=reported.rule_roles,
+            )
+        if edit.rule_roles and edit.author is None:
+            edit = replace(edit, author=_LOOKUP_DISABLED)
+        return edit
+
+    def _is_still_live(self, finding: TrackedFinding, edit: Edit) -> bool:
+        """Return whether the scan still shows an edit of a closed finding: an undo, or a hidden value."""
+        with_author = [item for item in finding.revisions.edits if not item.end]
+        if finding.is_open or edit is not with_author[-1]:
+            return False
+        if reported := self._reported.get(finding.key):
+            return identify_value(reported) == edit.digest
+        return edit.is_undo and self._document.covers(finding.logical_id)
+
+
+def _has_value_of_last_revision(finding: TrackedFinding) -> bool:
+    """Return whether a finding is open with the value of its last revision, rather than a deploy's step."""
+    current = finding.revisions.current
+    return finding.is_open and current is not None and current.digest == finding.digest
+
+
+def _may_have_been_quiet(finding: TrackedFinding) -> bool:
+    """Return whether an earlier scan may have sent no alert about an open value, because of its author."""
+    return finding.state is FindingState.PERSISTING and finding.level is not SeverityLevel.CRITICAL
+
+
+def _has_lost_confirmed_role(earlier: Author | None, current: Author) -> bool:
+    if earlier is None or not earlier.confirmed_role:
+        return False
+    return earlier.confirmed_role != current.confirmed_role

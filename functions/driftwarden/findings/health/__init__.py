@@ -1,0 +1,1 @@
+"""Tracks when a stack was scanned, and what its scans no longer compare."""

@@ -1,0 +1,198 @@
+"""Announces once that a scan no longer compares what an earlier scan did.
+
+For example, a deploy replaces a queue's literal policy with a value that cannot be resolved. The history's
+`coverage` has what the last scans compared, by logical id.
+
+For each resource, the history has a hash per declared path, marked as compared or not. For example,
+`+1a2b3c-4d5e6f` has one path of each kind. Hashes omit list indexes, because a deployment can reorder a
+list. A path was lost if its hash is now compared less often and uncompared more often, so neither a new
+declaration nor a removed one is a loss.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import takewhile
+from typing import Any, Final
+
+from driftwarden.compare.coverage import is_editable
+from driftwarden.compare.rules.properties import to_wildcard_path
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import Finding, ResourceResult
+from driftwarden.core.formatting.names import join_names
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import Outcome, Path, ResourceState, SeverityLevel
+from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.reports.document import Notice
+from driftwarden.resources.registry import find_parent_type, select_reader
+from driftwarden.secrets.redact import Redactor
+from driftwarden.version import __version__
+
+_MAX_NAMED_PATHS: Final = 5
+_EMPTIED: Final = "The stack has no resource left to compare. Those that it had are no longer scanned."
+
+_COMPARED: Final = "+"
+_UNCOMPARED: Final = "-"
+
+
+def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+    """Return the history with the scan's coverage, and a notice for each loss.
+
+    A gap that the user can clear is alerted as an incomplete scan instead, and leaves the coverage as it was.
+    """
+    document = evidence.document
+    records = evidence.inputs.records
+    if document.error or document.during_deployment or history.ref.is_placeholder:
+        return history
+    if document.state and document.state.failed_status:
+        return history  # The failure has its own notice. A loss that outlasts it is announced then.
+    before = _get_comparable_coverage(history, evidence)
+    after: dict[str, str] = {}
+    if document.is_partial:
+        after = dict(before)
+
+    notices: list[Notice] = []
+    findings = group_by(document.findings, lambda finding: finding.logical_id)
+    for resource in document.resources:
+        name = resource.logical_id
+        if resource.outcome is Outcome.SKIPPED:
+            continue
+        if name not in records or resource.outcome is Outcome.DELETED or is_incomplete(resource):
+            after[name] = before.get(name, "")
+            continue
+
+        uncompared = find_uncompared_paths(resource, records[name])
+        after[name] = encode_coverage(records[name], uncompared)
+        lost = {
+            path: reason
+            for path, reason in uncompared.items()
+            if is_no_longer_compared(path, before.get(name, ""), after[name])
+        }
+        notices.extend(_iter_loss_notices(resource, lost, findings.get(name, ()), evidence.inputs.redactor))
+
+    has_lost_all_resources = bool(before) and not after and not document.uncompared
+    if has_lost_all_resources:
+        notices.append(Notice(kind="coverageLost", message=_EMPTIED))
+    update = {"coverage": after, "coverage_release": __version__}
+    return history.add_notices(notices).model_copy(update=update)
+
+
+def _get_comparable_coverage(history: FindingHistory, evidence: ScanEvidence) -> Mapping[str, str]:
+    """Return the earlier coverage, or none if a difference from it would be no loss."""
+    # Another release can name other gaps. They are no loss unless the stack changed too.
+    is_only_upgrade = (
+        history.coverage_release != __version__ and history.revision == evidence.inputs.stack_revision
+    )
+    if is_only_upgrade or evidence.document.destroyed:
+        return {}
+    return history.coverage
+
+
+def _iter_loss_notices(
+    resource: ResourceResult, lost: Mapping[Path, str], findings: Sequence[Finding], redactor: Redactor
+) -> Iterator[Notice]:
+    """Yield one notice for the paths that a hash still watches, and one for the others."""
+    for is_hashed, paths in group_by(lost, lambda path: _is_hashed(path, resource, findings)).items():
+        names = [f"{resource.logical_id}:{format_path(path)}".rstrip(":") for path in paths]
+        listed = join_names(names, _MAX_NAMED_PATHS)
+        message = f"No longer compared with the template: {listed} ({lost[paths[0]]})"
+        severity = SeverityLevel.HIGH
+        if is_hashed:
+            message += ". A change of the live value is still reported."
+            severity = SeverityLevel.LOW
+        yield Notice(
+            kind="coverageLost",
+            message=redactor.sanitize_text(message),
+            severity=severity,
+            logical_id=resource.logical_id,
+        )
+
+
+def _is_hashed(path: Path, resource: ResourceResult, findings: Sequence[Finding]) -> bool:
+    """Return whether a stored hash of the live value would still reveal an edit at an uncompared path."""
+    # The snapshot has no hash of an edited value, but the open finding has one.
+    if is_within(path, [finding.path for finding in findings if not finding.suppression]):
+        return True
+    # A gap names a list element by index and a hash by key, so only the path up to the list is compared.
+    before_index = tuple(takewhile(lambda step: isinstance(step, str), path))
+    return overlaps(before_index, resource.hashed_paths)
+
+
+def find_uncompared_paths(resource: ResourceResult, record: ResourceState) -> dict[Path, str]:
+    """Return why paths were not compared, except for those that cannot be edited.
+
+    The empty path stands for the whole resource. If a path has several reasons, that of an unknown value
+    comes first, then that of a gap, and then that of the resource.
+    """
+    if resource.outcome is Outcome.NOT_SUPPORTED or record.id_error:
+        return {(): resource.reason}
+    reasons = {gap.path: gap.reason or "its value is secret" for gap in resource.gaps}
+    reasons = dict.fromkeys(resource.unknown_paths, resource.reason) | reasons
+    for value in record.unknown_values:
+        # A value that the state lacks was still compared if current outputs supplied it and left no gap.
+        was_compared = record.current_outputs and not overlaps(value.path, reasons)
+        if not was_compared:
+            reasons[value.path] = value.reason
+
+    gaps = {}
+    for path, reason in reasons.items():
+        if not is_editable(record.resource_type, path):
+            continue
+        declared = _find_declared(record.properties, path)
+        if declared is not None:
+            gaps[declared] = reason
+    return gaps
+
+
+def _find_declared(value: Any, path: Path) -> Path | None:
+    """Return the path up to a text such as a JSON document, or None if it leads to an undeclared field."""
+    for length, step in enumerate(path):
+        if isinstance(value, str):
+            return path[:length]
+        value = dict(_iter_children(value)).get(step)
+        if value is None and len(path) > 1:
+            return None
+    return path
+
+
+def _iter_children(value: Any) -> Iterator[tuple[str | int, Any]]:
+    if isinstance(value, Mapping):
+        return iter(value.items())
+    if isinstance(value, list):
+        return enumerate(value)
+    return iter(())
+
+
+def encode_coverage(record: ResourceState, gaps: Mapping[Path, str]) -> str:
+    """Return the marked hashes of a resource's declared paths, optional reads and child collections."""
+    undeclared = dict.fromkeys(select_reader(record).optional_properties)
+    if parent := find_parent_type(record.resource_type):
+        undeclared |= {collection.name: None for collection in parent.children}
+
+    marks = [_UNCOMPARED + _hash(path) for path in gaps]
+    pending: list[tuple[Path, Any]] = [((), {**undeclared, **record.properties})]
+    while pending:
+        path, value = pending.pop()
+        if path not in gaps:
+            marks.append(_COMPARED + _hash(path))
+            pending += (((*path, step), item) for step, item in _iter_children(value))
+    return "".join(sorted(marks))
+
+
+def _hash(path: Path) -> str:
+    """Return six hexadecimal digits for a path, in which all list indexes count as the same."""
+    text = ".".join(to_wildcard_path(path))
+    return f"{zlib.crc32(text.encode(errors='replace')) >> 8:06x}"
+
+
+def is_no_longer_compared(path: Path, before: str, after: str) -> bool:
+    """Return whether a path was lost between two results of `encode_coverage`."""
+    compared = _COMPARED + _hash(path)
+    uncompared = _UNCOMPARED + _hash(path)
+    has_fewer_compared = after.count(compared) < before.count(compared)
+    has_more_uncompared = after.count(uncompared) > before.count(uncompared)
+    return has_fewer_compared and has_more_uncompared

@@ -1,0 +1,63 @@
+"""Tracks lost watch: a stack that was compared before, but whose scans now compare nothing."""
+
+from typing import Final
+
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import ResourceResult
+from driftwarden.core.model import Outcome, SeverityLevel
+from driftwarden.findings.model.facts import RUNS_BEFORE_URGENT, Problem
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.reports.document import ScanReport
+
+_KEY: Final = "unreadable"
+
+
+def track_lost_watch(history: FindingHistory, document: ScanReport) -> FindingHistory:
+    """Return the history with `failed_scans`, and with a problem if its resources stay unreadable.
+
+    The first such scan is alerted only as incomplete, because throttling can cause it.
+    """
+    if document.is_partial or document.during_deployment:
+        return history
+    was_compared_before = any(history.coverage.values())
+    is_unreadable = _has_read_nothing(document) and was_compared_before
+    has_failed = bool(document.error) and not document.destroyed
+    count = 0
+    if is_unreadable or has_failed:
+        count = history.failed_scans + 1
+    history = history.model_copy(update={"failed_scans": count})
+
+    found = []
+    if is_unreadable and count >= RUNS_BEFORE_URGENT:
+        found.append(_describe_problem(history, document))
+    # A failed scan does not show that the resources are readable again, so it cannot end the problem.
+    return history.track_problems(found, lambda p: p.key == _KEY and not has_failed, document.finished_at)
+
+
+def _has_read_nothing(document: ScanReport) -> bool:
+    """A single unreadable resource is an ordinary gap, even if its stack has no other."""
+    resources = [r for r in document.resources if r.outcome not in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
+    return len(resources) > 1 and all(map(_is_unread, resources))
+
+
+def _is_unread(resource: ResourceResult) -> bool:
+    """A resource with a gap at some path, or with an unresolved reference, was compared apart from that."""
+    if resource.references_unresolved or any(gap.path for gap in resource.gaps):
+        return False
+    return resource.outcome is Outcome.NOT_COMPARED and is_incomplete(resource)
+
+
+def _describe_problem(history: FindingHistory, document: ScanReport) -> Problem:
+    first_gap = ""
+    if history.last_scan and history.last_scan.gaps:
+        first_gap = history.last_scan.gaps[0]
+    return Problem(
+        key=_KEY,
+        kind="failed",
+        severity=SeverityLevel.HIGH,
+        summary="no resource can be read",
+        message=first_gap,
+        is_lost_watch=True,
+        since=document.finished_at,
+        runs=history.failed_scans,
+    )

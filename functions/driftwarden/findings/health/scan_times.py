@@ -1,0 +1,119 @@
+"""Records in a finding history a summary of the last scan, and when each resource was last scanned."""
+
+from typing import Any, Final
+
+from driftwarden.core.exit_codes import INCOMPLETE
+from driftwarden.core.formatting.truncate import shorten_middle
+from driftwarden.core.model import NotComparedCause
+from driftwarden.findings.model.history import OTHER_RESOURCES, FindingHistory, LastScan
+from driftwarden.reports.display import format_gap, list_unsupported, list_warnings, sort_gaps
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import build_html_key, build_latest_key, build_report_key
+
+_MAX_GAPS: Final = 10
+_MAX_GAP_LENGTH: Final = 300
+
+
+def record_scan(history: FindingHistory, document: ScanReport) -> FindingHistory:
+    """Return the history with the time, scope and outcome of a scan."""
+    now = document.finished_at
+    update: dict[str, Any] = {
+        "account": document.account,
+        "updated_at": now,
+        "scan_id": document.scan_id,
+        "read_at": _track_read_times(history, document),
+        "recheck_at": _find_recheck_time(history, document),
+        "scanned_at": history.scanned_at,
+        "last_scan": history.last_scan,
+        "state_uri": history.state_uri,
+        "destroyed_at": "",
+    }
+    if not document.is_partial:
+        update["scanned_at"] = now
+    if document.error or not document.is_partial:
+        update["last_scan"] = summarize_scan(document)
+    if document.state:
+        update["state_uri"] = document.state.location
+    if document.destroyed:
+        update["destroyed_at"] = history.destroyed_at or now
+    return history.model_copy(update=update)
+
+
+def _is_conclusive(document: ScanReport) -> bool:
+    """Return whether the scan would have shown an edit of the resources that it read."""
+    return not (document.error or document.during_deployment or document.snapshot_reset)
+
+
+def _find_recheck_time(history: FindingHistory, document: ScanReport) -> str:
+    """Return when a deploy's side effects must be checked again, or "".
+
+    Only a conclusive full scan clears the old time.
+    """
+    times = list(document.side_effects.values())
+    if document.is_partial or not _is_conclusive(document):
+        times.append(history.recheck_at)
+    return max(times, default="")
+
+
+def _track_read_times(history: FindingHistory, document: ScanReport) -> dict[str, str]:
+    """Return the start of the last scan that compared each resource, by logical id."""
+    if not _is_conclusive(document):
+        return history.read_at
+
+    # Authors are searched for from a resource's read time on, so it must not advance past an unseen edit. An
+    # unread resource can have one, and what looks like a deploy's side effect can turn out to be one.
+    unsettled = set(document.side_effects)
+    for resource in document.resources:
+        if resource.cause not in (None, NotComparedCause.UNRESOLVED_TOKEN):
+            unsettled.add(resource.logical_id)
+
+    if document.is_partial:
+        compared = sorted(set(document.scanned_resources) - unsettled)
+        return history.read_at | dict.fromkeys(compared, document.started_at)
+    earlier_times = {name: history.get_read_time(name) for name in sorted(unsettled)}
+    return {OTHER_RESOURCES: document.started_at} | earlier_times
+
+
+def summarize_scan(report: ScanReport) -> LastScan:
+    """Return the outcome, coverage and location of a full or failed scan."""
+    resources = None
+    checked = None
+    problem = ""
+    if report.error:
+        problem = f"{report.error.error_class}: {report.error.message}"
+    else:
+        resources = report.summary.resources
+        checked = report.summary.checked
+
+    gaps = _list_gaps(report)
+    return LastScan(
+        exit_status=report.exit_status,
+        resources=resources,
+        checked=checked,
+        problem=problem,
+        # The end of a gap's text says how to fix it.
+        gaps=[shorten_middle(gap, _MAX_GAP_LENGTH) for gap in gaps[:_MAX_GAPS]],
+        gap_count=len(gaps),
+        report_key=_select_report_key(report),
+        scanner=report.scanner,
+    )
+
+
+def _list_gaps(report: ScanReport) -> list[str]:
+    gaps = []
+    if not report.resources and not report.error:
+        gaps.append("The stack has no resource to compare.")
+    if report.during_deployment:
+        gaps.append(f"The scan ran during a deploy: {report.during_deployment}")
+    gaps.extend(list_warnings((), report.resources))
+    gaps.extend(list_unsupported(report.resources))
+    gaps.extend(format_gap(resource, gap) for resource, gap in sort_gaps(report.resources))
+    return gaps
+
+
+def _select_report_key(report: ScanReport) -> str:
+    # A scanner always stores the HTML page if findings are open.
+    has_page = not report.error and (report.findings or report.exit_status == INCOMPLETE)
+    if has_page:
+        return build_html_key(build_report_key(report.stack_id, report.finished_at, report.scan_id))
+    return build_latest_key(report.stack_id)

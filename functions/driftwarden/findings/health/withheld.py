@@ -1,0 +1,52 @@
+"""Announces once that the scanner's role may not read a value, because it is data.
+
+Such a read is called withheld. `FindingHistory.withheld_reads` lists the resources that were announced. A
+resource leaves the list once it is readable, so a later denial is announced again.
+"""
+
+from __future__ import annotations
+
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import WITHHELD_BY
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.reports.document import Notice, ScanReport
+
+
+def track_withheld_reads(history: FindingHistory, document: ScanReport) -> FindingHistory:
+    """Return the history with a notice for each resource that has a withheld read for the first time.
+
+    Call it after `track_coverage`, whose notice is enough if an earlier scan could read the value.
+    """
+    if document.error or document.during_deployment or history.ref.is_placeholder:
+        return history
+    announced = set(history.withheld_reads)
+    announced.update(
+        notice.logical_id
+        for notice in history.pending_notices
+        if notice.kind == "coverageLost" and notice.severity is SeverityLevel.HIGH
+    )
+    still_withheld = {name for name in history.withheld_reads if not document.covers(name)}
+    notices = []
+    for resource in document.resources:
+        name = resource.logical_id
+        reasons = [gap.reason for gap in resource.gaps if gap.acknowledged_by == WITHHELD_BY]
+        if reasons and name not in announced:
+            notices.append(_build_notice(name, reasons))
+        # A read that failed for another reason does not show that the gap has closed.
+        if reasons or (name in history.withheld_reads and is_incomplete(resource)):
+            still_withheld.add(name)
+    return history.add_notices(notices).model_copy(update={"withheld_reads": sorted(still_withheld)})
+
+
+def _build_notice(logical_id: str, reasons: list[str]) -> Notice:
+    message = (
+        f"{logical_id} is not fully compared, because scanners read no data by default. {' '.join(reasons)}"
+    )
+    return Notice(
+        kind="coverageLost",
+        message=escape_controls(message),
+        severity=SeverityLevel.MEDIUM,
+        logical_id=logical_id,
+    )

@@ -1,0 +1,4 @@
+"""Derives events from a history, and writes the event log.
+
+`outbox.py` queues each event (`event.py`) in the history, and `objects.py` stores it.
+"""

@@ -1,0 +1,80 @@
+"""The event log: JSON Lines objects in the reports bucket, which are created once and never changed."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+from driftwarden.core.errors import PublishError
+from driftwarden.core.model import StackId
+from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.findings.log.event import SCAN_EVENTS, FindingEvent
+from driftwarden.reports.storage.conditional import put_if_unchanged
+from driftwarden.reports.storage.keys import SCAN_LOG, build_log_key, parse_stack_key
+from driftwarden.reports.storage.s3 import ReportBucket
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class LogObject:
+    """Identifies the events of one writer, stack and day. `prefix` is `SCAN_LOG` or `GATE_LOG`."""
+
+    prefix: str
+    day: str
+    stack: StackId
+    name: str
+
+    @property
+    def key(self) -> str:
+        return build_log_key(self.prefix, self.day, self.stack, self.name)
+
+    def load(self, bucket: ReportBucket) -> list[FindingEvent]:
+        """Read the object's events.
+
+        Raises:
+            PublishError: s3:GetObject failed or was denied.
+        """
+        if (body := bucket.get_body(self.key)) is None:
+            raise PublishError(f"s3://{bucket.name}/{self.key} cannot be read. Allow s3:GetObject on it.")
+        return list(self.parse(body))
+
+    def parse(self, body: bytes) -> Iterator[FindingEvent]:
+        """Yield the events in `body`. IAM controls only the key, so a line must agree with it."""
+        for line in body.splitlines():
+            try:
+                event = FindingEvent.parse(line)
+            except InvalidObjectError as error:
+                log.warning("A line of %s %s. It is not shown.", self.key, error)
+                continue
+            if event.stack_id == self.stack and (event.event in SCAN_EVENTS) == (self.prefix == SCAN_LOG):
+                yield event.complete_id()
+            else:
+                log.warning("%s has an event of another stack or writer. It is not shown.", self.key)
+
+
+def write_events(bucket: ReportBucket, prefix: str, stack: StackId, bodies: Mapping[str, str]) -> None:
+    """Create an object for each body, which is keyed by `{day}/{name}`, unless the object exists.
+
+    Raises:
+        PublishError: s3:PutObject failed.
+    """
+    for path, body in bodies.items():
+        day, name = path.split("/")
+        put_if_unchanged(bucket, build_log_key(prefix, day, stack, name), body.encode(), None)
+
+
+def list_log(bucket: ReportBucket, prefix: str, since: str = "", until: str = "~") -> Iterator[LogObject]:
+    """Yield the objects of one writer between two `YYYY-MM-DD` days, inclusive, oldest first.
+
+    Raises:
+        PublishError: s3:ListBucket failed.
+    """
+    for entry in bucket.list_objects(prefix, start_after=prefix + since):
+        day, _, path = entry["Key"].removeprefix(prefix).partition("/")
+        folder, _, name = path.rpartition("/")
+        if day > until:
+            return
+        if stack := parse_stack_key(f"{folder}.json", ""):
+            yield LogObject(prefix, day, stack, name.removesuffix(".jsonl"))

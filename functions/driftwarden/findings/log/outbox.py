@@ -1,0 +1,204 @@
+"""Derives events from a finding history, and queues them in it (a transactional outbox).
+
+The conditional write that saves a scan's result also saves its events and their object names. A crash, a
+retry or a concurrent scan can therefore delay an event, but cannot lose or repeat it.
+
+`FindingHistory.logged` has a marker for each finding, such as `opened high:2fa855 1`: its last logged status,
+its severity and hash, and how many authors were logged. A different marker means that an event is due.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from driftwarden.findings.log.event import EventType, format_event
+from driftwarden.findings.model.finding import SUPPRESSED_STATES, FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.destroyed import close_if_destroyed
+
+
+@dataclass(frozen=True, slots=True)
+class _Marker:
+    """What the log says about a finding. The fields are the three words of its stored text."""
+
+    status: str
+    severity_and_hash: str
+    author_count: str
+
+    @classmethod
+    def from_finding(cls, finding: TrackedFinding) -> _Marker:
+        authors = finding.attribution.author_corrections
+        if finding.attribution.who:
+            authors += 1
+        return cls(_get_status(finding), f"{finding.level}:{finding.digest}", str(authors))
+
+    @classmethod
+    def parse(cls, text: str) -> _Marker:
+        status, _, rest = text.partition(" ")
+        severity_and_hash, _, author_count = rest.partition(" ")
+        return cls(status, severity_and_hash, author_count)
+
+    def format(self) -> str:
+        return f"{self.status} {self.severity_and_hash} {self.author_count}"
+
+
+def queue_events(history: FindingHistory, suppressed_before: Sequence[TrackedFinding] = ()) -> FindingHistory:
+    """Return the history with an event in `pending_events` for each change that the log lacks.
+
+    Args:
+        history: A finding history.
+        suppressed_before: Its `suppressed` findings before the last scan. Those that are gone have ended.
+    """
+    suppressed = _index_suppressed(history, suppressed_before)
+    last_markers = {key: _Marker.parse(text) for key, text in history.logged.items() if text}
+
+    logged = {}
+    lines_by_day = defaultdict(list)
+    for key, finding in _index_current(history, suppressed).items():
+        last = last_markers.get(key)
+        is_logged_as_closed = last is not None and last.status != EventType.OPENED
+        if is_logged_as_closed and not finding.is_open and key not in suppressed:
+            logged[key] = history.logged[key]
+            continue
+
+        logged[key] = _Marker.from_finding(finding).format()
+        if last is None:
+            events = _derive_first_events(finding, history.updated_at)
+        else:
+            events = _derive_events_since(last, finding, history.updated_at)
+        for time, event in events:
+            day = time[: len("YYYY-MM-DD")]
+            lines_by_day[day].append(_format_line(history, finding, time, event))
+
+    return _add_pending(history, lines_by_day).model_copy(update={"logged": logged})
+
+
+def _add_pending(history: FindingHistory, lines_by_day: Mapping[str, list[str]]) -> FindingHistory:
+    """Return the history with the name and the body of one more log object for each day."""
+    number = history.event_batches
+    if lines_by_day:
+        number += 1
+    pending = dict(history.pending_events)
+    for day, lines in lines_by_day.items():
+        body = "".join(lines)
+        # The hash keeps the name unique if the history, and with it the number, is lost.
+        body_hash = hashlib.sha256(body.encode()).hexdigest()[:16]
+        pending[f"{day}/{number:08}-{body_hash}"] = body
+    return history.model_copy(update={"pending_events": pending, "event_batches": number})
+
+
+def _index_current(
+    history: FindingHistory, suppressed: dict[str, TrackedFinding]
+) -> dict[str, TrackedFinding]:
+    """Return one finding for each key. An open one wins over a suppressed one, and that over a closed one."""
+    findings = {finding.key: finding for finding in close_if_destroyed(history).findings}
+    still_open = {key: finding for key, finding in findings.items() if finding.is_open}
+    return findings | suppressed | still_open
+
+
+def _index_suppressed(
+    history: FindingHistory, suppressed_before: Sequence[TrackedFinding]
+) -> dict[str, TrackedFinding]:
+    """Return the suppressed findings by key. One that has left the list counts as resolved."""
+    # A closed finding keeps its state, so only the `suppressed` list shows what becomes of it.
+    suppressed = {}
+    for finding in suppressed_before:
+        if finding.key in history.logged:
+            timeline = replace(finding.timeline, since=history.updated_at)
+            suppressed[finding.key] = replace(finding, state=FindingState.RESOLVED, timeline=timeline)
+    if not history.destroyed_at:
+        suppressed.update({finding.key: finding for finding in history.suppressed})
+    return suppressed
+
+
+def _get_status(finding: TrackedFinding) -> EventType:
+    if finding.state in SUPPRESSED_STATES:
+        return EventType(finding.state.value)
+    if finding.is_open:
+        return EventType.OPENED
+    return EventType.ENDED
+
+
+def _derive_first_events(finding: TrackedFinding, now: str) -> Iterator[tuple[str, EventType]]:
+    """Yield the time and type of each event of a finding that was never logged. It may be closed already."""
+    was_never_open = finding.suppression and finding.timeline.first_seen == finding.timeline.since
+    if not was_never_open:
+        yield finding.timeline.first_seen, EventType.OPENED
+    status = _get_status(finding)
+    if status is not EventType.OPENED:
+        yield _find_acceptance_time(finding, now) or finding.timeline.since, status
+
+
+def _derive_events_since(last: _Marker, finding: TrackedFinding, now: str) -> Iterator[tuple[str, EventType]]:
+    """Yield the time and type of at most one event, which leads from `last` to the finding's present state.
+
+    - Open with the same severity and value, but another author: ATTRIBUTED.
+    - Closed, with another status, severity or value: ENDED, ACCEPTED or IGNORED.
+    - Still open, with another severity or value: CHANGED.
+    - Open again: OPENED.
+    """
+    current = _Marker.from_finding(finding)
+    status = _get_status(finding)
+    is_same_status = last.status == current.status
+    if is_same_status and last.severity_and_hash == current.severity_and_hash:
+        has_new_author = last.author_count != current.author_count and finding.attribution.who
+        if status is EventType.OPENED and has_new_author:
+            yield now, EventType.ATTRIBUTED
+    elif status is not EventType.OPENED:
+        seen_at = now if is_same_status else finding.timeline.since
+        yield _find_acceptance_time(finding, now) or seen_at, status
+    elif is_same_status:
+        yield now, EventType.CHANGED
+    else:
+        yield now, EventType.OPENED
+
+
+def _find_acceptance_time(finding: TrackedFinding, now: str) -> str | None:
+    """Return when a person accepted the finding, if that time is plausible."""
+    if finding.state is FindingState.ACCEPTED and finding.suppression:
+        accepted_at = finding.suppression.at
+        if finding.timeline.first_seen <= accepted_at <= now:
+            return accepted_at
+    return None
+
+
+def _build_details(history: FindingHistory, finding: TrackedFinding, event: EventType) -> dict[str, str]:
+    """Return the fields of an event that say who caused it, and why."""
+    suppression = finding.suppression
+    if event is EventType.ENDED:
+        return {"reason": _describe_end(history, finding)}
+    if event in (EventType.ACCEPTED, EventType.IGNORED):
+        if suppression is None:
+            return {}
+        return {"actor": suppression.by, "reason": suppression.reason, "expires": suppression.expires}
+    if who := finding.attribution.who:
+        return {"actor": who.summary}
+    return {}
+
+
+def _describe_end(history: FindingHistory, finding: TrackedFinding) -> str:
+    if history.destroyed_at:
+        return "the stack was destroyed"
+    if finding.suppression and finding.suppression.is_exception:
+        return "the suppressed difference is gone"
+    return finding.end_reason
+
+
+def _format_line(history: FindingHistory, finding: TrackedFinding, time: str, event: EventType) -> str:
+    return format_event(
+        history.stack_id,
+        occurred_at=time,
+        event=event,
+        finding_id=history.get_id(finding),
+        logical_id=finding.logical_id,
+        path=finding.path,
+        resource_type=finding.type,
+        construct_path=finding.resource.construct_path,
+        severity=finding.level,
+        rule=finding.assessment.rule,
+        owner=history.owner,
+        **_build_details(history, finding, event),
+    )

@@ -1,0 +1,149 @@
+"""The stored objects from which alerts are sent.
+
+A fact is something that subscribers should know: a finding, a problem or a notice. A problem lasts, and its
+end is announced too, such as a denied region. A notice is sent once, such as a changed rule.
+"""
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import Final, Literal, Self
+
+from pydantic import Field
+
+from driftwarden.core.json_model import LenientModel, Timestamp
+from driftwarden.core.model import SeverityLevel
+from driftwarden.core.versioned import VersionedModel
+from driftwarden.findings.model.sent import Incident, SentRecord
+from driftwarden.reports.document import Notice
+
+RUNS_BEFORE_URGENT: Final = 2
+"""Watch that is lost for this many consecutive runs is no passing fault."""
+
+
+class Problem(LenientModel):
+    """A fault of Driftwarden's own work that lasts until someone fixes it, such as a denied region.
+
+    Attributes:
+        key: Identifies the problem within its record.
+        kind: The `kind` of an alert about it.
+        summary: What is wrong, in a few words. Problems with the same summary share a heading.
+        message: The place, the cause and the remedy. It is redacted.
+        is_lost_watch: Stacks that were watched are no longer scanned.
+        runs: Number of consecutive runs that found it, of which `run` was the last.
+        revision: Increases when it returns, and when its severity rises.
+    """
+
+    key: str
+    kind: Literal["fleet", "account", "failed", "undelivered"]
+    severity: SeverityLevel
+    summary: str
+    message: str
+    is_lost_watch: bool = False
+    since: Timestamp
+    ended_at: Timestamp | Literal[""] = ""
+    runs: int = 1
+    run: str = ""
+    revision: int = 1
+
+
+class FactRecord(VersionedModel):
+    """The problems and notices of a stack, fleet, account or rule file, and what was sent about them.
+
+    Attributes:
+        problems: The open problems, and the ended ones until their end is sent.
+        pending_notices: Notices that have not been sent yet.
+    """
+
+    problems: list[Problem] = Field(default=[])
+    pending_notices: list[Notice] = Field(default=[])
+    sent: SentRecord = SentRecord()
+
+    def is_valid_for(self, empty: Self) -> bool:
+        """Return whether a stored record can be the one whose empty form is given."""
+        return True
+
+    def add_notices(self, notices: Iterable[Notice]) -> Self:
+        """Return the record with more pending notices, without duplicates."""
+        pending = list(dict.fromkeys((*self.pending_notices, *notices)))
+        return self.model_copy(update={"pending_notices": pending})
+
+    def add_incidents(self, added: Mapping[str, Incident]) -> Self:
+        """Return the record with more incidents, by name. One that it already has gains members."""
+        incidents = self.sent.incidents | dict(added)
+        for name in self.sent.incidents.keys() & added.keys():
+            incidents[name] = self.sent.incidents[name].merge(added[name])
+        return self.replace_incidents(incidents)
+
+    def remove_incidents(self, names: Collection[str]) -> Self:
+        """Return the record without some incidents."""
+        kept = {name: incident for name, incident in self.sent.incidents.items() if name not in names}
+        return self.replace_incidents(kept)
+
+    def replace_incidents(self, incidents: dict[str, Incident]) -> Self:
+        """Return the record with other incidents, by name."""
+        if incidents == self.sent.incidents:
+            return self
+        return self.model_copy(update={"sent": self.sent.model_copy(update={"incidents": incidents})})
+
+    def track_problems(
+        self, found: Iterable[Problem], was_checked: Callable[[Problem], bool], now: str
+    ) -> Self:
+        """Return the record with the result of a check.
+
+        Args:
+            found: The problems that the check found, as new ones.
+            was_checked: Selects the stored problems that have ended unless they were found.
+            now: Current time (ISO 8601).
+        """
+        stored = {problem.key: problem for problem in self.problems}
+        ended = {
+            key: problem.model_copy(update={"ended_at": now})
+            for key, problem in stored.items()
+            if not problem.ended_at and was_checked(problem)
+        }
+        current = {problem.key: _continue_problem(stored.get(problem.key), problem) for problem in found}
+        problems = list((stored | ended | current).values())
+        if problems == self.problems:
+            return self
+        return self.model_copy(update={"problems": problems})
+
+
+class AccountRecord(FactRecord):
+    """The record that the listed stacks of one role share, so that its failure is one problem."""
+
+    schema_version: Literal[1] = 1
+
+
+def _continue_problem(previous: Problem | None, found: Problem) -> Problem:
+    """Merge a found problem with its stored form. A return or a higher severity gives it a new revision.
+
+    Runs are counted only for lost watch, which becomes urgent after `RUNS_BEFORE_URGENT` of them.
+    """
+    if previous is None:
+        return found
+    if previous.ended_at:
+        return found.model_copy(update={"revision": previous.revision + 1})
+
+    runs = 1
+    if previous.is_lost_watch:
+        runs = previous.runs
+        if found.run != previous.run:  # A step that is retried belongs to the same run.
+            runs += 1
+
+    revision = previous.revision
+    if found.severity.rank < previous.severity.rank:
+        revision += 1
+    return found.model_copy(
+        update={"since": previous.since, "runs": max(runs, found.runs), "revision": revision}
+    )
+
+
+def build_delivery_problem(name: str, error: str, now: str) -> Problem:
+    """Return the problem that chat or a sink rejects what it is sent. `error` must be redacted."""
+    return Problem(
+        key=name,
+        kind="undelivered",
+        severity=SeverityLevel.MEDIUM,
+        summary=f"delivery to {name} failed",
+        message=f"{error} Reports and other alerts are not affected, and delivery is retried.",
+        since=now,
+    )

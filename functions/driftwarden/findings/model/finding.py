@@ -1,0 +1,289 @@
+"""A finding as it is tracked across scans.
+
+A finding is one difference between an expected and a live value. Each new value and each end gets a revision
+number, which alerts refer to. A change is confirmed once it has that number. One that a running deploy may
+explain is pending until then.
+"""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from datetime import timedelta
+from enum import StrEnum
+from operator import attrgetter
+from typing import Annotated, Final, Literal, NamedTuple
+
+from pydantic import AfterValidator, Field
+
+from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
+from driftwarden.core.finding_status import FindingStatus, append_earlier_writers
+from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.formatting.paths import format_path, parse_path, parse_printed_path
+from driftwarden.core.json_model import Timestamp
+from driftwarden.core.model import Severity, SeverityLevel, StackId
+from driftwarden.core.redacted import PrintedPath
+from driftwarden.findings.model.edits import Edit
+from driftwarden.findings.model.parts import (
+    Assessment,
+    Attribution,
+    Closure,
+    Count,
+    HexHash,
+    ResourceNames,
+    Timeline,
+    TrackedEvidence,
+    ValueDetails,
+)
+from driftwarden.reports.display import format_suppression
+from driftwarden.reports.records import Record, StoredSuppression
+from driftwarden.reports.sentence import summarize_path
+
+EVENT_HISTORY_LAG: Final = timedelta(minutes=15)
+"""How long CloudTrail event history is given to show a write. It usually takes five minutes (User Guide)."""
+SCAN_FAILURE_ID: Final = "(scan failure)"
+COVERAGE_GAP_ID: Final = "(incomplete scan)"
+"""Placeholder logical ids for the findings that track a failed scan and an incomplete scan."""
+NO_RESOURCE_TYPE: Final = ""
+"""The `type` of those two findings."""
+
+
+class FindingState(StrEnum):
+    """The lifecycle state of a finding."""
+
+    NEW = "new"
+    CHANGED = "changed"
+    PERSISTING = "persisting"
+    RESOLVED = "resolved"
+    REVERTED = "reverted"
+    ACCEPTED = "accepted"
+    DECLARED = "declared"
+    OVERWRITTEN = "overwritten"
+    REPLACED = "replaced"
+    REMOVED = "removed"
+    IGNORED = "ignored"
+    UNKNOWN = "unknown"
+
+
+OPEN_STATES: Final = frozenset(
+    {FindingState.NEW, FindingState.CHANGED, FindingState.PERSISTING, FindingState.UNKNOWN}
+)
+SUPPRESSED_STATES: Final = frozenset({FindingState.ACCEPTED, FindingState.IGNORED})
+END_REASONS: Final = {
+    FindingState.RESOLVED: "the live value matches the expected value again",
+    FindingState.REVERTED: "a revert restored the expected value",
+    FindingState.ACCEPTED: "a person accepted the live value",
+    FindingState.DECLARED: "a template changed and now declares the live value",
+    FindingState.OVERWRITTEN: "a deploy overwrote the edit",
+    FindingState.REPLACED: "a deploy replaced the resource",
+    FindingState.REMOVED: "the resource left the stack",
+}
+
+
+class FindingEnd(NamedTuple):
+    """How a scan proved that a finding ended.
+
+    Attributes:
+        note: The reason in words, if `END_REASONS` does not have it.
+        remains_live: The value may still be live, so the alert about the end keeps its severity.
+    """
+
+    state: FindingState
+    note: str = ""
+    remains_live: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ConfirmedValue:
+    """A value that a finding had, with its rating (see `TrackedFinding`) and when a scan confirmed it."""
+
+    revision: int
+    level: SeverityLevel
+    digest: HexHash
+    rule: str = ""
+    reason: str = ""
+    seen_at: Timestamp
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Revisions:
+    """The confirmed changes of a finding (see `tracking/revisions.py`).
+
+    Attributes:
+        id: Names the finding in `SentRecord`. It stays when the finding gets another key.
+        number: Increases when the finding opens, changes its value, becomes more severe or ends.
+        values: The last confirmed value, after the earlier ones that were more severe than all later ones.
+        edits: The last revisions, oldest first.
+        pending_since: When a scan first saw a change that a running deployment may explain.
+        is_end_unchecked: The last scan could not confirm that the closed finding is still absent.
+    """
+
+    id: str = ""
+    number: Count = 0
+    values: tuple[Annotated[ConfirmedValue, Record()], ...] = ()
+    edits: tuple[Annotated[Edit, Record()], ...] = ()
+    pending_since: Timestamp | Literal[""] = ""
+    is_end_unchecked: bool = False
+
+    @property
+    def current(self) -> ConfirmedValue | None:
+        """The last confirmed value, unless its end was confirmed too."""
+        if self.values and self.values[-1].revision == self.number:
+            return self.values[-1]
+        return None
+
+    def find_edit(self, revision: int) -> Edit | None:
+        """Return the edit of a revision, unless it is too old."""
+        return next((edit for edit in self.edits if edit.revision == revision), None)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TrackedFinding:
+    """A finding tracked across scans: its identity, its present state, and the parts in `parts.py`.
+
+    A failed or incomplete scan is tracked as a finding too (see `is_scan_health`).
+
+    Attributes:
+        key: Identifies the stack, the logical id and the path (see `compute_finding_key`).
+        type: The resource type, or `NO_RESOURCE_TYPE`.
+        path: The printed property path; empty for a deleted resource.
+        masked_id: See `Finding.masked_id`.
+        digest: Identifies the live value (see `identify_value`).
+        suppression: For an accepted or ignored finding: by whom, why and until when.
+    """
+
+    key: str
+    logical_id: str
+    type: str
+    path: Annotated[str, AfterValidator(lambda text: format_path(parse_path(text)))] = ""
+    masked_id: Annotated[str, Field(pattern=r"^[0-9a-f-]{0,64}$")] = ""
+
+    state: FindingState
+    kind: Kind = Kind.MODIFIED
+    level: SeverityLevel
+    digest: HexHash
+    suppression: StoredSuppression | None = None
+
+    resource: ResourceNames = field(default_factory=ResourceNames)
+    value: ValueDetails = field(default_factory=ValueDetails)
+    assessment: Assessment = field(default_factory=Assessment)
+    timeline: Timeline
+    attribution: Attribution = field(default_factory=Attribution)
+    evidence: TrackedEvidence = field(default_factory=TrackedEvidence)
+    closure: Closure = field(default_factory=Closure)
+    revisions: Annotated[Revisions, Record()] = Revisions()
+
+    def get_id(self, stack: StackId) -> str:
+        """Return the id that names the finding in commands."""
+        return self.masked_id or compute_finding_id(stack, self.logical_id, self.path)
+
+    def to_finding(self, stack: StackId) -> Finding:
+        """Return the finding as a report would list it, but without its values."""
+        return Finding(
+            id=self.get_id(stack),
+            logical_id=self.logical_id,
+            resource_type=self.type,
+            path=parse_printed_path(PrintedPath(self.path)),
+            kind=self.kind,
+            severity=Severity(level=self.level, reason=self.assessment.reason, rule=self.assessment.rule),
+            revertible=self.assessment.revertible,
+            rule_roles=self.assessment.rule_roles,
+            status=self.status,
+        )
+
+    @property
+    def description(self) -> str:
+        """One sentence about what was found. Without a `summary`, it has the path and the reason."""
+        if self.is_scan_health:
+            if self.logical_id == SCAN_FAILURE_ID:
+                return "the scan failed"
+            return "not everything was compared"
+        return self.value.summary or summarize_path(
+            self.type, parse_path(self.path), self.assessment.rule, self.assessment.reason
+        )
+
+    @property
+    def is_scan_health(self) -> bool:
+        """Whether it stands for a failed or incomplete scan, instead of a difference in a resource."""
+        return self.type == NO_RESOURCE_TYPE
+
+    @property
+    def is_resource_drift(self) -> bool:
+        """Whether it is a difference in a resource that counts as drift."""
+        return self.assessment.is_drift and not self.is_scan_health
+
+    @property
+    def is_open(self) -> bool:
+        return self.state in OPEN_STATES
+
+    @property
+    def last_ended_at(self) -> str:
+        """When it last closed, even if it is open again; "" if it never did."""
+        if self.is_open:
+            return self.timeline.ended_before
+        return self.timeline.since
+
+    @property
+    def is_confirmed(self) -> bool:
+        """Whether it counts as real, so that a scan needs proof to end it.
+
+        One that was seen only during a deploy may be a step of that deploy. It counts only if it has a
+        revision or is critical.
+        """
+        if not self.evidence.is_provisional:
+            return True
+        return self.revisions.current is not None or self.level is SeverityLevel.CRITICAL
+
+    @property
+    def fingerprint(self) -> str:
+        """Identifies the finding with its live value, as in `Notice.fingerprint`."""
+        return f"{self.key} {self.digest}"
+
+    def has_same_acceptance(self, other: "TrackedFinding") -> bool:
+        """Return whether one acceptance hides one value in both findings, whatever their logical ids."""
+        fields = attrgetter("type", "path", "digest", "suppression")
+        return bool(fields(self) == fields(other))
+
+    @property
+    def end_reason(self) -> str:
+        """Why the finding closed, in words; empty if it is open or the `undeclared` setting hides it."""
+        if self.state is FindingState.RESOLVED and self.is_scan_health:
+            if self.logical_id == SCAN_FAILURE_ID:
+                return "the scan works again"
+            return "no gap needs action"
+        if self.suppression:
+            return format_suppression(self.suppression)
+        return self.closure.end_note or END_REASONS.get(self.state, "")
+
+    @property
+    def tool_role(self) -> str:
+        """The role to offer for `ignore --by`: the confirmed author, or the only possible one, or ""."""
+        if self.attribution.author is None or self.level is SeverityLevel.CRITICAL:
+            return ""
+        return self.attribution.author.role
+
+    @property
+    def author_description(self) -> str:
+        """Who wrote the value, with any doubt."""
+        author = self.attribution.author
+        if author is None:
+            return "unknown"
+        if author.confirmed_role or not author.who:
+            return author.description
+        return append_earlier_writers(author.who.description, author.earlier_writers)
+
+    @property
+    def status(self) -> FindingStatus:
+        """The fields that reports, alerts and sinks show with the finding."""
+        return FindingStatus(
+            state=self.state.value,
+            since=self.timeline.since,
+            first_seen=self.timeline.first_seen,
+            count=self.timeline.count,
+            who=self.attribution.who,
+            tool_role=self.tool_role,
+            earlier_writers=self.attribution.earlier_writers,
+        )
+
+
+def has_valid_keys(stack: StackId, findings: Iterable[TrackedFinding]) -> bool:
+    """Check stored findings. One with a corrupt id would never be reported again, and would look resolved."""
+    return all(f.key == compute_finding_key(stack, f.logical_id, f.path) for f in findings)

@@ -1,0 +1,197 @@
+"""The stored finding history of a stack."""
+
+from typing import Annotated, Any, Final, Literal, Self
+
+from pydantic import Field
+
+from driftwarden.core.json_model import LenientModel, Timestamp
+from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import StackFieldsMixin
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.finding import FindingState, TrackedFinding, has_valid_keys
+from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.stored_finding import StoredTrackedFinding, has_outdated_findings
+from driftwarden.reports.document import Notice, ScannerInfo
+
+OTHER_RESOURCES: Final = ""
+"""The key in `FindingHistory.read_at` for all resources without an entry of their own."""
+_EventsName = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d/[0-9a-f-]+$")]
+
+
+class LastScan(LenientModel):
+    """What `status` shows of the last full or failed scan, so that it need not read the report.
+
+    Attributes:
+        resources: Number of resources; None if the scan failed.
+        checked: Number of those that were fully compared.
+        problem: Why the scan failed.
+        gaps: The first resources and values that were not compared, of `gap_count`.
+        report_key: Key of the report: its HTML page if it has findings, otherwise the JSON.
+    """
+
+    exit_status: Literal[0, 1, 2] | None = None
+    resources: int | None = None
+    checked: int | None = None
+    problem: str = ""
+    gaps: list[str] = Field(default=[])
+    gap_count: int = 0
+    report_key: str = ""
+    scanner: ScannerInfo | None = None
+
+
+class RetainedResource(LenientModel):
+    """A resource that can outlive its stack. Its ids are redacted.
+
+    Attributes:
+        has_policy: Its `DeletionPolicy` retains it. Otherwise its deletion failed, and a retry can skip it.
+        left_at: When a scan found that it had left the stack, or "".
+    """
+
+    logical_id: str
+    type: str
+    physical_id: str
+    has_policy: bool
+    left_at: Timestamp | Literal[""] = ""
+
+
+class FindingHistory(FactRecord, StackFieldsMixin):
+    """The open and recently closed findings of a stack.
+
+    Attributes:
+        owner: Owner of the stack as of the last full scan.
+        suppressed: The findings that an acceptance or ignore rule covers now, most severe first, including
+            those that were never open. Each has its `suppression`.
+        updated_at: End of the last scan, full or partial.
+        scanned_at: End of the last full scan.
+        read_at: Start of the last scan that compared a resource, by logical id.
+        recheck_at: When the listed side effects of a deployment must be checked again, or "".
+        rules: Descriptions of the rule file's rules for this stack, by hash; None until first read.
+        used_rules: Ids of the rules that matched in the stack (see `notices/rules.py`).
+        active_notices: Notices that the last scan reported. They are not alerted again while they last.
+        state_uri: Where the stack's state was last read.
+        destroyed_at: When a scan first found that state deleted; empty while it exists.
+        failed_status: See `StateOrigin.failed_status`. It stays while the operation is retried.
+        nested: Names of the nested stacks, each kept until a scan has reported it as destroyed.
+        coverage: The declared paths that were and were not compared, by logical id (`health/coverage.py`).
+        withheld_reads: The logical ids whose withheld reads were announced (see `health/withheld.py`).
+        coverage_release: The release that recorded `coverage`.
+        settled_reverts: Ids of the unconfirmed reverts that a scan confirmed or reported as ineffective.
+        revision: The stack's revision in the last full scan; empty if another one is needed.
+        expires_on: The last day of the acceptance or rule that expires next (`YYYY-MM-DD`), or "".
+        services: When a scheduled scan last started to read each `eventSource` of the stack's resources
+            (see `format_precise_timestamp`); None until a full scan has recorded them.
+        failed_scans: Number of consecutive full scans that failed, or could read no resource.
+        quiet_scans: Number of event scans without news since the last scheduled scan.
+        waiting_event: When and why a change event was first left to a later scan, in words; or "".
+        logged: What the event log says about each finding, by key (see `log/outbox.py`).
+        pending_events: JSON Lines that the event log may still lack, by `{day}/{name}`.
+        event_batches: Number of updates that produced events.
+    """
+
+    schema_version: Literal[3] = 3
+    stack: str
+    region: str
+    source: SourceKind = SourceKind.CDKD
+    account: str = ""
+    owner: str = ""
+    updated_at: Timestamp | Literal[""] = ""
+    scan_id: str = ""
+    scanned_at: Timestamp | Literal[""] = ""
+    read_at: dict[str, Timestamp | Literal[""]] = Field(default={})
+    recheck_at: Timestamp | Literal[""] = ""
+    findings: list[StoredTrackedFinding] = Field(default=[])
+    suppressed: list[StoredTrackedFinding] = Field(default=[])
+    state_uri: str = ""
+    destroyed_at: Timestamp | Literal[""] = ""
+    failed_status: str = ""
+    retained: list[RetainedResource] = Field(default=[])
+    nested: list[str] = Field(default=[])
+    rules: dict[str, str] | None = None
+    used_rules: list[str] = Field(default=[])
+    active_notices: list[Notice] = Field(default=[])
+    settled_reverts: list[str] = Field(default=[])
+    coverage: dict[str, str] = Field(default={})
+    withheld_reads: list[str] = Field(default=[])
+    coverage_release: str = ""
+    revision: str = ""
+    expires_on: str = ""
+    services: dict[str, str] | None = None
+    failed_scans: Annotated[int, Field(ge=0, lt=2**53)] = 0
+    quiet_scans: Annotated[int, Field(ge=0, lt=2**53)] = 0
+    waiting_event: str = ""
+    last_scan: LastScan | None = None
+    logged: dict[str, str] = Field(default={})
+    pending_events: dict[_EventsName, str] = Field(default={})
+    event_batches: Annotated[int, Field(ge=0, lt=2**53)] = 0
+    sent: SentRecord = SentRecord(alerts={}, urgent={}, sinks={})
+
+    def model_post_init(self, _context: Any) -> None:
+        # `sent` is stored even if it is empty, because its absence marks an outdated history.
+        self.model_fields_set.add("sent")
+
+    @classmethod
+    def is_outdated(cls, content: dict[str, Any]) -> bool:
+        return content.get("coverageRelease") == "0.5.0" or has_outdated_findings(content)
+
+    def is_valid_for(self, empty: Self) -> bool:
+        return (
+            (self.stack, self.region) == (empty.stack, empty.region)
+            and "findings" in self.model_fields_set
+            and has_valid_keys(empty.stack_id, self.findings)
+            # The scanner scans every name in `nested`.
+            and all(name.startswith(f"{empty.stack}~") for name in self.nested)
+        )
+
+    def get_read_time(self, logical_id: str) -> str:
+        """Return the start of the last scan that compared a resource, or "" if that is unknown."""
+        return self.read_at.get(logical_id, self.read_at.get(OTHER_RESOURCES, ""))
+
+    def get_id(self, finding: TrackedFinding) -> str:
+        """Return the id that names one of the findings in commands."""
+        return finding.get_id(self.stack_id)
+
+    @property
+    def findings_by_id(self) -> dict[str, TrackedFinding]:
+        """All findings. If an id was reused, an open or suppressed finding replaces the ended one."""
+        return {self.get_id(item): item for item in (*self.findings, *self.suppressed, *self.open_findings)}
+
+    def find_suppressed(self, notice: Notice) -> TrackedFinding | None:
+        """Return the accepted or ignored finding that a notice is about, if any."""
+        return next((f for f in self.suppressed if f.fingerprint == notice.fingerprint), None)
+
+    def is_open_or_unsent(self, finding: TrackedFinding) -> bool:
+        """Return whether a finding is open, or a subscriber or sink has not received its end."""
+        if finding.is_open:
+            return True
+
+        revisions = finding.revisions
+        numbers = [value.revision for value in revisions.values]
+        numbers += [edit.revision for edit in revisions.edits if edit.is_undo and edit.rule_roles]
+        sent = self.sent.alerts.get(revisions.id)
+        if numbers and (sent is None or sent.is_open or sent.revision < max(numbers)):
+            return True
+
+        # Once a sink has received the end, its fingerprint is the finding's state.
+        fingerprints = {sink[finding.key] for sink in self.sent.sinks.values() if finding.key in sink}
+        return not fingerprints.issubset(FindingState)
+
+    def list_live_findings(self) -> list[TrackedFinding]:
+        """List the findings on resources that are open or suppressed, or whose resource may return."""
+        departed = (FindingState.REMOVED, FindingState.REPLACED)
+        # Without an observation, a scan cannot check whether an accepted value is still live.
+        accepted = {finding.key for finding in self.suppressed if finding.evidence.observation}
+
+        findings = {}
+        for finding in (*self.findings, *self.suppressed, *self.open_findings):
+            is_suppressed = finding.state is FindingState.IGNORED or finding.key in accepted
+            may_return = finding.closure.remains_live and finding.state in departed
+            if finding.is_open or is_suppressed or may_return:
+                findings[finding.key] = finding
+        return [finding for finding in findings.values() if not finding.is_scan_health]
+
+    @property
+    def open_findings(self) -> list[TrackedFinding]:
+        """The open findings, most severe first."""
+        return sorted(
+            (finding for finding in self.findings if finding.is_open), key=lambda finding: finding.level.rank
+        )

@@ -1,0 +1,162 @@
+"""The parts of a `TrackedFinding`. `stored_finding.py` stores their fields side by side in one object."""
+
+import re
+from dataclasses import dataclass, field, fields
+from typing import Annotated, Literal
+
+from pydantic import AfterValidator, Field
+
+from driftwarden.core.evidence import Expectation, Observation
+from driftwarden.core.finding_status import ChangeActor
+from driftwarden.core.json_model import Timestamp
+from driftwarden.findings.model.edits import Author
+from driftwarden.reports.records import Record
+
+HexHash = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
+Count = Annotated[int, Field(ge=0, lt=2**53)]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceNames:
+    """The redacted names of a finding's resource in the CDK app and in AWS. An unknown name is empty."""
+
+    construct_path: str = ""
+    physical_id: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ValueDetails:
+    """What the history keeps of a finding's redacted live value.
+
+    Attributes:
+        summary: See `summarize_finding`. Empty once the finding closed. Use `TrackedFinding.description`.
+        excerpts: The `path` of the part that differs, and its `expected` and `live` value as shortened
+            JSON. An absent value is omitted. Empty once the finding closed.
+        variant: Hash of the path and the value without the resource's own names, to compare stacks.
+        other_accounts: The first ids of other AWS accounts that only the live value names.
+        gaps: For an incomplete scan, a hash of each gap (see `tracking/gaps.py`).
+    """
+
+    summary: str = ""
+    excerpts: dict[str, str] = field(default_factory=dict)
+    variant: HexHash = ""
+    other_accounts: tuple[str, ...] = ()
+    gaps: tuple[HexHash, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Assessment:
+    """Why a finding has its severity, and how alerts and reverts treat it.
+
+    Attributes:
+        rule: The id of the severity rule, such as `P-SG-ADMIN`. For a failed scan, the error's class.
+        reason: The rule in words. The text contains no value.
+        release: The release that last rated the finding, if known.
+        is_drift: False for a value that is only listed in reports, because of the `undeclared` setting.
+        revertible: A revert can restore the expected value.
+        awaits_deployment: The first alert can wait for another stack's deployment, which may explain it.
+        rule_roles: The roles of the rules with `by` for its path, whatever its value and severity.
+        lowered_by: The entries of `trusted_accounts` without which it would be critical.
+    """
+
+    rule: str = ""
+    reason: str = ""
+    release: str = ""
+    is_drift: bool = True
+    revertible: bool = True
+    awaits_deployment: bool = False
+    rule_roles: tuple[str, ...] = ()
+    lowered_by: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Timeline:
+    """When scans saw a finding, and how it opened. Timestamps are ISO 8601 in UTC.
+
+    Attributes:
+        first_seen: When it last opened.
+        last_seen: The end of the last scan that reported it.
+        scan_id: That scan. With `last_seen`, it locates the scan's report.
+        since: When it last opened, changed or closed.
+        ended_before: When it last closed before it opened again, if it did.
+        count: Number of scans that reported it.
+        is_initial: The stack's first scan found it with this value.
+        was_suppressed: It opened because its acceptance or ignore rule ended, not because of an edit.
+    """
+
+    first_seen: Timestamp
+    last_seen: Timestamp
+    scan_id: str = ""
+    since: Timestamp
+    ended_before: Timestamp | Literal[""] = ""
+    count: Count = 1
+    is_initial: bool = False
+    was_suppressed: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Attribution:
+    """What CloudTrail event history shows about who wrote a finding's value.
+
+    Attributes:
+        author: None if it was not looked up.
+        edited_after: Start of the last scan that did not show this value, if known.
+        author_corrections: Number of times that a later lookup changed `who`.
+    """
+
+    author: Annotated[Author, Record()] | None = None
+    edited_after: Timestamp | Literal[""] = ""
+    author_corrections: Count = 0
+
+    @property
+    def who(self) -> ChangeActor | None:
+        """See `Author.who`."""
+        if self.author is None:
+            return None
+        return self.author.who
+
+    @property
+    def earlier_writers(self) -> tuple[str, ...]:
+        """See `Author.earlier_writers`."""
+        if self.author is None:
+            return ()
+        return self.author.earlier_writers
+
+
+def _validate_hashes(expectation: Expectation) -> Expectation:
+    for item in fields(expectation):
+        value = getattr(expectation, item.name)
+        if isinstance(value, str) and not re.fullmatch("[0-9a-f]*", value):
+            raise ValueError("a hash is not hexadecimal")
+    return expectation
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TrackedEvidence:
+    """What a later scan needs to prove whether and how a finding ended. See `core/evidence.py`.
+
+    Attributes:
+        from_snapshot: The finding was detected by comparing with a snapshot.
+    """
+
+    expectation: Annotated[Expectation, Record(), AfterValidator(_validate_hashes)] | None = None
+    observation: Annotated[Observation, Record()] | None = None
+    from_snapshot: bool = False
+
+    @property
+    def is_provisional(self) -> bool:
+        """Whether the scan ran during a deployment, so that it may have seen only a step of that."""
+        return self.observation is not None and self.observation.is_provisional
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Closure:
+    """How a closed finding ended, beyond what its state says.
+
+    Attributes:
+        end_note: The reason in words, if `END_REASONS` does not have it.
+        remains_live: The value may still be live, so the alert about the end keeps its severity.
+    """
+
+    end_note: str = ""
+    remains_live: bool = False

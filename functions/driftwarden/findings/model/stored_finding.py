@@ -1,0 +1,64 @@
+"""Maps a `TrackedFinding` to its stored form, which is one flat JSON object.
+
+For example, `finding.timeline.first_seen` is stored as `firstSeen`, beside `key`. Other releases read and
+write the same objects, so the stored form must not depend on how the fields are grouped in memory.
+"""
+
+from typing import Annotated, Any, Final
+
+from pydantic import BeforeValidator, PlainSerializer
+
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.legacy_authors import upgrade_authors
+from driftwarden.findings.model.parts import (
+    Assessment,
+    Attribution,
+    Closure,
+    ResourceNames,
+    Timeline,
+    TrackedEvidence,
+    ValueDetails,
+)
+from driftwarden.reports.records import Record, dump_record
+
+_PARTS: Final[dict[str, Any]] = {
+    "resource": Annotated[ResourceNames, Record()],
+    "value": Annotated[ValueDetails, Record()],
+    "assessment": Annotated[Assessment, Record()],
+    "timeline": Annotated[Timeline, Record()],
+    "attribution": Annotated[Attribution, Record()],
+    "evidence": Annotated[TrackedEvidence, Record()],
+    "closure": Annotated[Closure, Record()],
+}
+
+
+def _add_parts(content: Any) -> Any:
+    """Give each part the whole stored object. It reads its own keys, and ignores the others."""
+    if isinstance(content, TrackedFinding):
+        return content
+    content = upgrade_authors(content)
+    return content | dict.fromkeys(_PARTS, content)
+
+
+def _dump_finding(finding: TrackedFinding) -> dict[str, Any]:
+    content = dump_record(finding)
+    for name in _PARTS:
+        part = content.pop(name)
+        content.update(part)
+    return content
+
+
+StoredTrackedFinding = Annotated[
+    TrackedFinding, Record(**_PARTS), BeforeValidator(_add_parts), PlainSerializer(_dump_finding)
+]
+"""The type of a finding in a Pydantic model."""
+
+
+def has_outdated_findings(content: Any) -> bool:
+    """Return whether unvalidated JSON has findings from before 0.5.0, which had no `revisions` or `sent`."""
+    if not isinstance(content, dict) or "sent" in content:
+        return False
+    findings = content.get("findings") or content.get("suppressed")
+    if not isinstance(findings, list):
+        return False
+    return any(isinstance(finding, dict) and "revisions" not in finding for finding in findings)

@@ -1,0 +1,174 @@
+"""Tracks notices across scans, so that each notice is alerted once.
+
+A notice is pending until it is sent. It is active while scans keep reporting its cause, such as an accepted
+critical finding. An active notice does not become pending again.
+
+A notice is news other than drift. One about a hidden finding is identified by its fingerprint, which is the
+finding's key and the hash of its value. Any other is identified by its message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from driftwarden.core.findings import Finding, SuppressionKind
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.model.finding import FindingState
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.value_hashes import identify_value
+from driftwarden.findings.notices.retained import describe_retained
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.reports.display import format_difference, format_location, format_suppression
+from driftwarden.reports.document import Notice, ScanReport
+
+_MAX_PENDING: Final = 1_000
+_LASTING_KINDS: Final = frozenset({"findingHidden", "corruptObject"})
+_DESTROYED: Final = Notice(
+    kind="stackDestroyed", message="The stack no longer exists, so its resources are not scanned."
+)
+_RECREATED: Final = Notice(kind=_DESTROYED.kind, message="The stack was deleted, and now exists again.")
+
+
+def track_notices(before: FindingHistory, history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+    """Return the `history` after a scan with the scan's new notices queued for an alert."""
+    reported = [*evidence.document.notices, *iter_suppression_notices(evidence.document)]
+    pending = _list_pending(before, history, reported)
+    active = _list_active(history, reported, evidence)
+    return history.model_copy(update={"pending_notices": pending, "active_notices": active})
+
+
+def _list_pending(before: FindingHistory, after: FindingHistory, reported: list[Notice]) -> list[Notice]:
+    """List the unsent notices, most severe first."""
+    pending = []
+    for notice in after.pending_notices:
+        if notice.kind == _DESTROYED.kind and not after.destroyed_at:
+            pending.append(_RECREATED)
+        else:
+            pending.append(notice)
+
+    announced = _collect_announced(before, after)
+    pending.extend(notice for notice in reported if _identify(notice) not in announced)
+    existed_before = bool(before.updated_at) and not before.destroyed_at
+    if existed_before and after.destroyed_at:
+        message = f"{_DESTROYED.message} {describe_retained(after)}".rstrip()
+        pending.append(Notice(kind=_DESTROYED.kind, message=message))
+    return sorted(dict.fromkeys(pending), key=lambda notice: notice.severity.rank)[:_MAX_PENDING]
+
+
+def _list_active(history: FindingHistory, reported: list[Notice], evidence: ScanEvidence) -> list[Notice]:
+    """List the lasting notices that the scan reported, and the earlier ones that it could not check."""
+    document = evidence.document
+    unchecked = {resource.logical_id for resource in document.uncompared}
+    unchecked.update(finding.logical_id for finding in document.findings if finding.awaits_deployment)
+
+    active = [notice for notice in reported if notice.kind in _LASTING_KINDS]
+    for notice in history.active_notices:
+        if notice.logical_id in unchecked or not evidence.was_compared(notice.logical_id):
+            active.append(notice)
+    return list(dict.fromkeys(active))
+
+
+def _identify(notice: Notice) -> str:
+    return notice.fingerprint or notice.message
+
+
+def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str]:
+    """Return the fingerprints and messages that need no further notice."""
+    return {
+        *map(_identify, after.active_notices),
+        *_iter_known_as_ignored(before, after),
+        *_iter_already_suppressed(before),
+        *_iter_moved_acceptances(before, after),
+        *_iter_announced_by_end(before, after),
+    }
+
+
+def _iter_already_suppressed(before: FindingHistory) -> Iterator[str]:
+    """Yield the fingerprints of the accepted or critical values that were hidden before this scan.
+
+    These may have no active notice, because a scan may have been unable to compare their path.
+    """
+    for finding in before.suppressed:
+        if finding.state is FindingState.ACCEPTED or finding.level is SeverityLevel.CRITICAL:
+            yield finding.fingerprint
+
+
+def _iter_moved_acceptances(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
+    """Yield the fingerprints of accepted values that a deploy has moved to another logical id."""
+    keys = {finding.key for finding in after.suppressed}
+    gone = [old for old in before.suppressed if old.state is FindingState.ACCEPTED and old.key not in keys]
+    for finding in after.suppressed:
+        if any(finding.has_same_acceptance(old) for old in gone):
+            yield finding.fingerprint
+
+
+def _iter_announced_by_end(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
+    """Yield the fingerprints of known values that are now hidden. The end of their finding announces that."""
+    known_values = {finding.key: finding.revisions.current for finding in before.findings}
+    for finding in after.findings:
+        value = known_values.get(finding.key)
+        if value and finding.state in (FindingState.ACCEPTED, FindingState.IGNORED, FindingState.DECLARED):
+            yield f"{finding.key} {value.digest}"
+
+
+def _iter_known_as_ignored(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
+    """Yield the fingerprints of ignored findings that had a notice, perhaps for another value.
+
+    A rule that hides a changing value is announced once. Only a critical finding has a notice for each value.
+    """
+    announced = {notice.fingerprint for notice in before.active_notices}
+    ignored = {
+        f.key for f in before.suppressed if f.state is FindingState.IGNORED and f.fingerprint in announced
+    }
+    for finding in after.suppressed:
+        is_ignored = finding.state is FindingState.IGNORED and finding.key in ignored
+        if is_ignored and finding.level is not SeverityLevel.CRITICAL:
+            yield finding.fingerprint
+
+
+def iter_suppression_notices(document: ScanReport) -> Iterator[Notice]:
+    """Yield the notices about a scan's hidden and lowered findings, including those already sent."""
+    for finding in document.findings:
+        level = finding.severity.highest_level
+        if effect := _describe_suppression(finding, level):
+            message = (
+                f"A {level} finding on {format_location(finding)} is {effect}: {format_difference(finding)}"
+            )
+            yield Notice(
+                kind="findingHidden",
+                message=to_json_value(message.removesuffix(": ")),
+                severity=level,
+                logical_id=finding.logical_id,
+                fingerprint=f"{document.get_key(finding)} {identify_value(finding)}",
+            )
+
+
+def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
+    """Say what hides or lowers a finding whose own severity is `level`, or "" if that needs no notice.
+
+    - An acceptance always needs a notice.
+    - Another stack's declaration needs one for a critical finding.
+    - An ignore rule or a severity override needs one for a high or critical finding. Exempt are rules for a
+      tool's routine changes (`managed_by`), for one role (`author`), and for a named value below critical.
+    """
+    suppression = finding.suppression
+    if suppression and suppression.kind is SuppressionKind.ACCEPTANCE:
+        return format_suppression(suppression)  # Unlike a rule, it is not announced when it is written.
+
+    threshold = SeverityLevel.HIGH
+    if suppression and suppression.kind is SuppressionKind.OTHER_STACK:
+        threshold = SeverityLevel.CRITICAL
+    if not level.is_at_least(threshold):
+        return ""
+
+    if suppression:
+        # The alert about a rule announces the value that it names, but that alert does not page.
+        is_announced = suppression.pins_value and level is not SeverityLevel.CRITICAL
+        if is_announced or suppression.managed_by or suppression.author:
+            return ""
+        return format_suppression(suppression)
+    if finding.severity.level is level:
+        return ""
+    return f"lowered to {finding.severity.level} by a severity override"

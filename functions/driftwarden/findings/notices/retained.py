@@ -1,0 +1,62 @@
+"""Remembers which resources can outlive their stack, because a deleted stack no longer says so."""
+
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Final
+
+from driftwarden.core.formatting.names import join_names
+from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.findings.model.history import FindingHistory, RetainedResource
+from driftwarden.findings.tracking.evidence import ScanEvidence, ScanInputs
+from driftwarden.secrets.physical_ids import mask_physical_id
+
+_RETENTION: Final = timedelta(days=7)
+"""How long a history lists a resource that has left, so that the fleet's next run finds it."""
+_MAX_NAMED: Final = 10
+
+
+def track_retained(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+    """Return the history with the stack's retained resources, and with the time at which each has left."""
+    document = evidence.document
+    if document.error and not document.destroyed:
+        return history
+
+    now = document.finished_at
+    retained = list(_iter_retained(evidence.inputs))
+    current_ids = {(record.resource_type, record.physical_id) for record in evidence.inputs.records.values()}
+    current_ids.update((resource.type, resource.physical_id) for resource in retained)
+    for old in history.retained:
+        if (old.type, old.physical_id) in current_ids:
+            continue
+        if not old.left_at and document.during_deployment:
+            retained.append(old)  # A rollback can bring it back.
+        elif not old.left_at:
+            retained.append(old.model_copy(update={"left_at": now}))
+        elif not has_elapsed(old.left_at, now, _RETENTION):
+            retained.append(old)
+    if retained == history.retained:
+        return history
+    return history.model_copy(update={"retained": retained})
+
+
+def describe_retained(history: FindingHistory) -> str:
+    """Return a sentence that names what the deletion of a stack has retained, or ""."""
+    names = [
+        f"{resource.logical_id} ({resource.physical_id})"
+        for resource in history.retained
+        if resource.has_policy and resource.left_at == history.destroyed_at
+    ]
+    if not names:
+        return ""
+    return f"It retained {join_names(names, _MAX_NAMED)}."
+
+
+def _iter_retained(inputs: ScanInputs) -> Iterator[RetainedResource]:
+    for record in inputs.records.values():
+        if record.physical_id and (record.is_retained or record.logical_id in inputs.undeleted):
+            yield RetainedResource(
+                logical_id=inputs.redactor.sanitize_text(record.logical_id),
+                type=record.resource_type,
+                physical_id=inputs.redactor.sanitize_text(mask_physical_id(record, inputs.records)),
+                has_policy=record.is_retained,
+            )

@@ -1,0 +1,64 @@
+"""Confirms the reverts that were applied but not yet visible, or announces that they had no effect."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.property_paths import overlaps
+from driftwarden.core.unconfirmed import UnconfirmedRevert
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.reports.display import format_location
+from driftwarden.reports.document import Notice
+
+
+def check_reverts(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+    """Settle each unconfirmed revert once, so that a later edit of the same value is not blamed on it.
+
+    Args:
+        history: The history, already updated with the scan's findings.
+        evidence: The scan.
+
+    Returns:
+        A copy in which confirmed findings are closed as reverted, and overdue reverts have a notice.
+    """
+    document = evidence.document
+    reverts = evidence.inputs.unconfirmed_reverts
+    if not reverts:
+        return history
+    settled = {revert.id for revert in reverts}.intersection(history.settled_reverts)
+    findings = history.findings
+    notices = []
+    for revert in reverts:
+        if revert.id in settled or document.started_at < revert.applied_at:
+            continue
+        remaining = revert.find_remaining(document.findings)
+        if remaining and revert.due_at <= document.started_at:
+            settled.add(revert.id)
+            notices.append(_build_notice(revert, remaining))
+        elif not remaining and evidence.was_path_compared(revert.logical_id, revert.path):
+            settled.add(revert.id)
+            findings = [_credit_revert(finding, revert) for finding in findings]
+    update = {"findings": findings, "settled_reverts": sorted(settled)}
+    return history.add_notices(notices).model_copy(update=update)
+
+
+def _credit_revert(finding: TrackedFinding, revert: UnconfirmedRevert) -> TrackedFinding:
+    is_resolved = finding.state is FindingState.RESOLVED and finding.timeline.since >= revert.applied_at
+    is_same = finding.logical_id == revert.logical_id and overlaps(parse_path(finding.path), [revert.path])
+    if is_resolved and is_same:
+        return replace(finding, state=FindingState.REVERTED)
+    return finding
+
+
+def _build_notice(revert: UnconfirmedRevert, finding: Finding) -> Notice:
+    return Notice(
+        kind="revertIneffective",
+        message=f"The revert of {format_location(finding)} did not take effect. AWS accepted it at "
+        f"{revert.applied_at}, but the value still differs.",
+        severity=finding.severity.level,
+        logical_id=finding.logical_id,
+    )

@@ -1,0 +1,169 @@
+"""Remembers the rules of a rule file, so that each added or removed rule is announced once.
+
+All scans that read the file share one `RuleRecord`, which names a rule by its id (`identify_rule`). Each
+stack's history also lists the rules for that stack, by hash (`hash_rule`). An id starts with the hash.
+"""
+
+import hashlib
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from fnmatch import fnmatchcase
+from typing import Any, Final, Literal, Self
+
+from pydantic import Field
+
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.json_model import Timestamp
+from driftwarden.core.model import SeverityLevel
+from driftwarden.core.rules.alert_settings import AlertSettingsMixin
+from driftwarden.core.rules.exclusions import Exclusion
+from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.reports.document import Notice
+from driftwarden.secrets import MASK
+from driftwarden.secrets.credentials import mask_credentials
+
+IGNORE_EFFECT: Final = "ignore changes"
+_HASH_LENGTH: Final = 32
+
+
+class RuleRecord(FactRecord, AlertSettingsMixin):
+    """The last known rules of one rule file, and the changes that subscribers have not received.
+
+    Attributes:
+        uri: The file's S3 URI.
+        changed_at: When a scan first read these rules; "" until one has.
+        rules: Redacted descriptions by rule id (see `identify_rule`).
+        inherited: Ids of the rules that the file had when the record was created, and that no scan announced.
+        seen: The `hash_rule` of each rule that the record has had.
+        paged_accounts: The entries of `trusted_accounts` whose first use has a notice.
+        exclusions: The exclusions that a fleet has announced and not seen expire, with redacted reasons.
+        invalid_etag: The ETag of the file while it is invalid.
+    """
+
+    schema_version: Literal[1] = 1
+    uri: str
+    changed_at: Timestamp | Literal[""]
+    rules: dict[str, str]
+    inherited: list[str] = Field(default=[])
+    seen: list[str] = Field(default=[])
+    paged_accounts: list[str] = Field(default=[])
+    exclusions: list[Exclusion] = Field(default=[])
+    invalid_etag: str = ""
+
+    @classmethod
+    def is_outdated(cls, content: dict[str, Any]) -> bool:
+        """Return whether the record has unsent notices under their old name, where they would be missed."""
+        return bool(content.get("pending"))
+
+    def find_changes(
+        self, rules: Mapping[str, FileRule], history: FindingHistory | None
+    ) -> tuple[list[str], dict[str, str]]:
+        """Return the ids of the new `rules`, and the descriptions of the removed ones by id or hash.
+
+        The `history` of the scanned stack reveals what changed before the record was created. The last
+        matching severity override applies, so all of them are new if their order has changed.
+        """
+        overrides = [key for key in self.rules if isinstance(rules.get(key), SeverityRule)]
+        is_reordered = overrides != sorted(overrides, key=lambda key: rules[key].number)
+
+        added = []
+        for key, rule in rules.items():
+            has_moved = is_reordered and key in overrides
+            # The record started with this rule, but the stack's last scan lacked it, so it is unannounced.
+            was_missed = history is not None and key in self.inherited and _is_new_to_stack(rule, history)
+            if key not in self.rules or has_moved or was_missed:
+                added.append(key)
+
+        removed = {key: text for key, text in self.rules.items() if key not in rules}
+        if history and history.rules:
+            # A rule that only the stack remembers was removed before the record was created.
+            known = set(self.add_seen(rules))
+            removed |= {
+                rule_hash: text for rule_hash, text in history.rules.items() if rule_hash not in known
+            }
+        return added, removed
+
+    def add_trust_notices(self, notices: Mapping[str, Notice]) -> Self:
+        """Return the record with the notices, by account, of the trusted accounts that had none."""
+        new = {account: notice for account, notice in notices.items() if account not in self.paged_accounts}
+        if not new:
+            return self
+        record = self.model_copy(update={"paged_accounts": [*self.paged_accounts, *new]})
+        return record.add_notices(new.values())
+
+    def add_seen(self, keys: Iterable[str]) -> list[str]:
+        """Return `seen` with the hashes of these rule ids."""
+        return sorted({*self.seen, *(key[:_HASH_LENGTH] for key in keys)})
+
+
+def track_rules(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+    """Return the history with the rules that can apply to the stack, and those that the scan used."""
+    inputs = evidence.inputs
+    document = evidence.document
+    if inputs.rules is None:
+        return history
+    rules = [rule for rule in inputs.rules if fnmatchcase(document.stack, rule.stack)]
+    used = {identify_rule(rule) for rule in inputs.used_rules}
+    if document.is_partial or any(map(is_incomplete, document.resources)):
+        # A rule may still match a resource that this scan did not compare.
+        used.update(history.used_rules)
+
+    texts = {hash_rule(rule): inputs.redactor.sanitize_text(describe_rule(rule)) for rule in rules}
+    return history.model_copy(update={"rules": texts, "used_rules": sorted(used)})
+
+
+def describe_rule(rule: FileRule) -> str:
+    """Describe a rule without its `stack` and values. A value can be another stack's secret."""
+    return _format_rule(replace(rule, conditions=tuple((path, MASK) for path, _ in rule.conditions)))
+
+
+def rate_removal(description: str) -> SeverityLevel:
+    """Return the severity of removing a rule. Without an override, its findings can fall to any level.
+
+    A removed override, such as `rate P-SG-ADMIN as high at ...`, has the level that it set. Any other is low.
+    """
+    match = re.match(r"rate \S+ as (critical|high|medium) ", description)
+    if match:
+        return SeverityLevel(match[1])
+    return SeverityLevel.LOW
+
+
+def _format_rule(rule: FileRule) -> str:
+    """Stored histories have hashes of this text, so it must not change."""
+    if isinstance(rule, TrustedAccount):
+        return f"trust account {rule.account}"
+
+    effect = IGNORE_EFFECT
+    if isinstance(rule, SeverityRule):
+        effect = f"rate {rule.rule or 'changes'} as {rule.level.value}"
+    if isinstance(rule, IgnoreRule) and rule.max_severity is not SeverityLevel.CRITICAL:
+        effect += f" up to {rule.max_severity}"
+    if isinstance(rule, IgnoreRule) and rule.by:
+        effect += f" by role {rule.by}"
+    for path, pattern in rule.conditions:
+        masked = mask_credentials(pattern, (*rule.path, *path), rule.resource_type, lambda _: MASK)
+        effect += f" with {format_path(path) or 'value'} {masked!r}"
+    return (
+        f"{effect} at {format_path(rule.path) or '*'} of {rule.logical_id} (type {rule.resource_type}, "
+        f"owner {rule.owner or 'not set'}, expires {rule.expires or 'never'}): {rule.reason}"
+    )
+
+
+def hash_rule(rule: FileRule) -> str:
+    """Return the key of a rule in a stack's finding history. It does not depend on the rule's `stack`."""
+    return hashlib.sha256(_format_rule(rule).encode()).hexdigest()[:_HASH_LENGTH]
+
+
+def identify_rule(rule: FileRule) -> str:
+    """Return the id of a rule in its file: its `hash_rule`, followed by a hash of its `stack`."""
+    return hash_rule(rule) + hashlib.sha256(rule.stack.encode()).hexdigest()[:_HASH_LENGTH]
+
+
+def _is_new_to_stack(rule: FileRule, history: FindingHistory) -> bool:
+    applies = fnmatchcase(history.stack, rule.stack)
+    return applies and history.rules is not None and hash_rule(rule) not in history.rules

@@ -1,0 +1,1 @@
+"""Stores histories and scan leases in S3."""

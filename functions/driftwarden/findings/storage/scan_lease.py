@@ -1,0 +1,168 @@
+"""A lease that prevents concurrent scans of a stack, based on S3 conditional writes."""
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any, Final, Literal
+
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
+from driftwarden.core.model import StackId
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.model.finding import has_valid_keys
+from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.stored_finding import StoredTrackedFinding, has_outdated_findings
+from driftwarden.reports.document import Notice
+from driftwarden.reports.storage.conditional import delete_if_unchanged, put_if_unchanged
+from driftwarden.reports.storage.corrupt import preserve_invalid
+from driftwarden.reports.storage.keys import build_corrupt_prefix, build_lease_key
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_MAX_ATTEMPTS: Final = 3
+_MAX_DURATION: Final = timedelta(hours=1)
+"""A Lambda function runs for at most 15 minutes, so a longer lease was not written by a scan."""
+_EXPIRED: Final = "1970-01-01T00:00:00Z"
+
+
+class UnsavedUpdates(LenientModel):
+    """What a scan could not save in the history. The scan lease passes it to the next scan.
+
+    Attributes:
+        notices: Notices that have not been alerted yet.
+        findings: Open findings that subscribers or sinks may have received.
+        sent: What the sinks have received, and the incidents that were opened.
+    """
+
+    notices: tuple[Notice, ...] = ()
+    findings: tuple[StoredTrackedFinding, ...] = ()
+    sent: SentRecord = SentRecord()
+
+
+NOTHING_UNSAVED: Final = UnsavedUpdates()
+
+
+class _StoredLease(VersionedModel):
+    schema_version: Literal[1] = 1
+    scan_id: str
+    started_at: str = ""
+    expires_at: Timestamp
+    partial: bool = False
+    unsaved: UnsavedUpdates = NOTHING_UNSAVED
+
+    @classmethod
+    def is_outdated(cls, content: dict[str, Any]) -> bool:
+        return has_outdated_findings(content.get("unsaved"))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LeaseAcquired:
+    """A lease held by this scan. `etag` is needed to release it. `unsaved` is from an earlier scan."""
+
+    etag: str
+    unsaved: UnsavedUpdates = NOTHING_UNSAVED
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LeaseHeld:
+    """A lease held by another scan until `expires` (ISO 8601) at the latest."""
+
+    scan_id: str
+    expires: str
+
+
+def acquire_lease(
+    bucket: ReportBucket,
+    stack: StackId,
+    *,
+    scan_id: str,
+    now: datetime,
+    expires: datetime,
+    is_partial: bool = False,
+) -> LeaseAcquired | LeaseHeld:
+    """Try to acquire the scan lease for a stack.
+
+    An existing lease is taken over if it is expired, malformed or left by an earlier attempt of the same
+    scan. A full scan also takes over from a partial scan.
+
+    Args:
+        bucket: The reports bucket.
+        stack: The stack to scan.
+        scan_id: Id of this scan.
+        now: Current time in UTC.
+        expires: Time in UTC by which the caller will have stopped.
+        is_partial: Whether this scan covers only selected resources.
+
+    Returns:
+        The acquired lease, or the details of its current holder.
+
+    Raises:
+        PublishError: An S3 request failed.
+    """
+    key = build_lease_key(stack)
+    lease = _StoredLease(
+        scan_id=scan_id,
+        started_at=format_timestamp(now),
+        expires_at=format_timestamp(expires),
+        partial=is_partial,
+    )
+    for _ in range(_MAX_ATTEMPTS):
+        if etag := put_if_unchanged(bucket, key, lease.to_json_bytes(), None):
+            return LeaseAcquired(etag=etag)
+        if (stored := bucket.get(key)) is None:
+            continue
+        body, held_etag = stored
+        try:
+            holder = _parse_lease(body, stack, now)
+        except InvalidObjectError as error:
+            notice = preserve_invalid(bucket, key, error, build_corrupt_prefix(stack))
+            holder = _build_expired_lease(UnsavedUpdates(notices=(notice,)))
+        can_take_over = holder.scan_id == scan_id or (holder.partial and not is_partial)
+        if holder.expires_at > lease.started_at and not can_take_over:
+            return LeaseHeld(scan_id=holder.scan_id, expires=holder.expires_at)
+        taken = lease.model_copy(update={"unsaved": holder.unsaved})
+        if etag := put_if_unchanged(bucket, key, taken.to_json_bytes(), held_etag):
+            return LeaseAcquired(etag=etag, unsaved=holder.unsaved)
+    raise PublishError(
+        f"Every write to s3://{bucket.name}/{key} conflicted. "
+        "Allow s3:GetObject, s3:PutObject and s3:DeleteObject on it."
+    )
+
+
+def release_lease(
+    bucket: ReportBucket, stack: StackId, lease: LeaseAcquired, unsaved: UnsavedUpdates = NOTHING_UNSAVED
+) -> None:
+    """Release the lease unless another scan has taken it over.
+
+    Args:
+        bucket: The reports bucket.
+        stack: The scanned stack.
+        lease: The result of `acquire_lease`.
+        unsaved: Updates that could not be saved in the history. They are left in an expired lease for the
+            next scan.
+
+    Raises:
+        PublishError: An S3 request failed.
+    """
+    key = build_lease_key(stack)
+    try:
+        if unsaved.notices or unsaved.findings or unsaved.sent.incidents:
+            expired = _build_expired_lease(unsaved)
+            put_if_unchanged(bucket, key, expired.to_json_bytes(), lease.etag)
+        else:
+            delete_if_unchanged(bucket, key, lease.etag)
+    except PublishError as error:
+        raise PublishError(
+            f"Could not release the scan lease. Scans of this stack are skipped until it expires. {error}"
+        ) from error
+
+
+def _build_expired_lease(unsaved: UnsavedUpdates) -> _StoredLease:
+    return _StoredLease(scan_id="", expires_at=_EXPIRED, unsaved=unsaved)
+
+
+def _parse_lease(body: bytes, stack: StackId, now: datetime) -> _StoredLease:
+    lease = _StoredLease.parse(body)
+    latest_expiry = format_timestamp(now + _MAX_DURATION)
+    if lease.expires_at > latest_expiry or not has_valid_keys(stack, lease.unsaved.findings):
+        raise InvalidObjectError(body)
+    return lease

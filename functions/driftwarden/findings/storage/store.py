@@ -1,0 +1,129 @@
+"""Stores finding histories and other fact records in the reports bucket, with conditional writes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Final, Generic, TypeVar
+
+from driftwarden.core.errors import PublishError
+from driftwarden.core.model import StackId
+from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.reports.storage.conditional import put_if_unchanged
+from driftwarden.reports.storage.corrupt import preserve_invalid
+from driftwarden.reports.storage.keys import build_corrupt_prefix, build_history_key
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_MAX_ATTEMPTS: Final = 5
+
+R = TypeVar("R", bound=FactRecord)
+
+
+@dataclass(frozen=True, slots=True)
+class StoredRecord(Generic[R]):
+    """A fact record and its S3 object.
+
+    Attributes:
+        empty: Stands in for a missing or invalid object.
+        corrupt_prefix: Where an invalid object is copied before it is replaced.
+        etag: None if no object exists yet.
+        error: Why the stored object cannot be used.
+        is_saved: False if S3 failed, so that `record` exists only in memory.
+    """
+
+    bucket: ReportBucket
+    key: str
+    empty: R
+    corrupt_prefix: str
+    record: R
+    etag: str | None = None
+    error: InvalidObjectError | None = None
+    is_saved: bool = True
+
+    def load(self) -> StoredRecord[R]:
+        """Read the object. Raises `PublishError` if s3:GetObject fails."""
+        body, etag = self.bucket.get(self.key) or (None, None)
+        loaded = replace(self, record=self.empty, etag=etag, error=None, is_saved=True)
+        if body is None:
+            return loaded
+        try:
+            record = self.empty.parse(body)
+        except InvalidObjectError as error:
+            return replace(loaded, error=error)
+        if not record.is_valid_for(self.empty):
+            return replace(loaded, error=InvalidObjectError(body))
+        return replace(loaded, record=record)
+
+    def update(self, change: Callable[[R], R]) -> StoredRecord[R]:
+        """Save a changed record. A corrupt or outdated object is copied first, and becomes a notice.
+
+        Args:
+            change: Returns the new record. After a write conflict, it is called again on the reloaded one.
+
+        Raises:
+            PublishError: An S3 request failed, every attempt conflicted, or the object has a newer version.
+        """
+        stored = self
+        for _ in range(_MAX_ATTEMPTS):
+            record = stored.record
+            if stored.error:
+                notice = preserve_invalid(self.bucket, self.key, stored.error, self.corrupt_prefix)
+                record = record.add_notices([notice.append("What is still open is alerted again as new.")])
+            record = change(record)
+            if record == stored.record and not stored.error:
+                return stored
+            if etag := put_if_unchanged(self.bucket, self.key, record.to_json_bytes(), stored.etag):
+                return replace(stored, record=record, etag=etag, error=None)
+            stored = self.load()
+        raise PublishError(
+            f"s3://{self.bucket.name}/{self.key} was not saved because every write conflicted. "
+            "Check that the role has s3:GetObject on it."
+        )
+
+    def store_facts(self, change: Callable[[R], R]) -> tuple[StoredRecord[R], PublishError | None]:
+        """Load and update the record. If S3 fails, return it unsaved with the error, to be sent directly."""
+        stored = self
+        try:
+            stored = self.load()
+            return stored.update(change), None
+        except PublishError as error:
+            return replace(stored, record=change(stored.record), is_saved=False), error
+
+
+def locate_record(bucket: ReportBucket, key: str, empty: R, corrupt_prefix: str) -> StoredRecord[R]:
+    """Return an empty record at a key, without a request."""
+    return StoredRecord(bucket, key, empty, corrupt_prefix, empty)
+
+
+def locate_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:
+    """Return a stack's empty finding history, without a request."""
+    empty = FindingHistory(
+        stack=stack.name, region=stack.region, source=stack.source, account=stack.account, findings=[]
+    )
+    return locate_record(bucket, build_history_key(stack), empty, build_corrupt_prefix(stack))
+
+
+def load_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:
+    """Load a stack's finding history. If it is missing or invalid, all findings count as new.
+
+    Raises:
+        PublishError: s3:GetObject failed.
+    """
+    return locate_history(bucket, stack).load()
+
+
+def load_supported_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:
+    """Load a history to show it to a person, to whom an outdated one must not look empty.
+
+    Raises:
+        PublishError: s3:GetObject failed, or the history is too old for this release.
+    """
+    stored = load_history(bucket, stack)
+    if stored.error and stored.error.condition == "outdated":
+        raise PublishError(
+            f"The finding history of {stack.name} {stored.error}. Upgrade the deployment, and run "
+            f"`driftwarden scan {stack.name}`. The scan keeps a copy, and starts a new history."
+        )
+    return stored

@@ -1,0 +1,85 @@
+"""Updates a stored finding that a scan no longer reports as open.
+
+It closes only if the scan proves its end. For example, an open finding on a queue that could not be read
+becomes unknown.
+"""
+
+from dataclasses import replace
+
+from driftwarden.core.findings import Suppression
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.model.finding import (
+    END_REASONS,
+    FindingEnd,
+    FindingState,
+    TrackedFinding,
+)
+from driftwarden.findings.model.parts import Closure
+from driftwarden.findings.model.value_hashes import identify_value
+from driftwarden.findings.tracking.ends import find_end, find_managing_tool_change, get_suppression
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.revisions import (
+    skip_end_alert,
+)
+
+
+def close_finding(finding: TrackedFinding, state: FindingState, now: str) -> TrackedFinding:
+    """Return a closed finding without its values. The deployment that ended it can make them secrets."""
+    return replace(
+        finding,
+        state=state,
+        value=replace(finding.value, summary="", excerpts={}),
+        timeline=replace(finding.timeline, since=now),
+    )
+
+
+def update_unreported(previous: TrackedFinding, evidence: ScanEvidence) -> TrackedFinding:
+    """Return a stored finding that is in the scan's scope, but that the scan does not report as open."""
+    # 1. It had already ended. If its resource is back in the stack, the scan can prove the value gone.
+    if previous.state in END_REASONS:
+        proof = evidence.inputs.proved_ends.get(previous.key)
+        if proof and proof.state is not previous.state and not proof.remains_live:
+            return replace(previous, closure=replace(previous.closure, remains_live=False))
+        return previous
+
+    # 2. The scan proves that it has ended.
+    end = find_end(evidence, previous)
+    if end and end.state is not previous.state:
+        return _apply_end(previous, end, evidence)
+
+    # 3. The scan could not check it. It may be unchanged, so it keeps its age.
+    if end is None and previous.is_open:
+        return replace(previous, state=FindingState.UNKNOWN)
+
+    # 4. It stays ignored.
+    return previous
+
+
+def _apply_end(previous: TrackedFinding, end: FindingEnd, evidence: ScanEvidence) -> TrackedFinding:
+    """Close a finding. Its end gets no alert if it would tell subscribers nothing new."""
+    finding = close_finding(previous, end.state, evidence.document.finished_at)
+    suppression = get_suppression(evidence, previous, end.state)
+
+    if end.state is FindingState.IGNORED and _needs_no_end_alert(previous, suppression):
+        # Either the operator changed the `undeclared` setting, or the alert about the new rule is enough.
+        # The finding is new again once that is undone.
+        finding = skip_end_alert(finding)
+    elif end.state is FindingState.RESOLVED:
+        routine = find_managing_tool_change(evidence, previous)
+        if routine:
+            suppression = routine.suppression
+            if identify_value(routine) == previous.digest:
+                # Nothing happened in AWS. An earlier release did not know that the change is routine.
+                finding = skip_end_alert(finding)
+
+    closure = Closure(end_note=end.note, remains_live=end.remains_live)
+    return replace(finding, suppression=suppression, closure=closure)
+
+
+def _needs_no_end_alert(finding: TrackedFinding, suppression: Suppression | None) -> bool:
+    """Return whether a setting hides the finding, or a rule hides one that was never above low."""
+    if suppression is None:
+        return True
+    if any(edit.rule_roles for edit in finding.revisions.edits):
+        return False  # Someone else's value may still wait for its alert.
+    return all(value.level is SeverityLevel.LOW for value in finding.revisions.values)

@@ -1,0 +1,193 @@
+"""Converts the findings of a scan report to the form that the history stores.
+
+That includes a digest of each live value, with which a fleet compares the findings of its stacks.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Any, Final
+
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.fallback import fall_back_to
+from driftwarden.core.finding_ids import compute_finding_key
+from driftwarden.core.findings import Finding, Kind, Source, counts_as_drift
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.truncate import (
+    MAX_EXCERPT_LENGTH,
+    format_excerpt_pair,
+    format_json,
+    shorten_middle,
+)
+from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.policy_copies import add_target, get_target
+from driftwarden.findings.model.finding import (
+    COVERAGE_GAP_ID,
+    NO_RESOURCE_TYPE,
+    SCAN_FAILURE_ID,
+    FindingState,
+    Revisions,
+    TrackedFinding,
+)
+from driftwarden.findings.model.parts import (
+    Assessment,
+    ResourceNames,
+    Timeline,
+    TrackedEvidence,
+    ValueDetails,
+)
+from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value
+from driftwarden.findings.tracking.gaps import hash_gaps
+from driftwarden.reports.display import SIDES, sort_findings
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.narrowing import narrow_change
+from driftwarden.reports.sentence import summarize_finding
+from driftwarden.version import __version__
+
+_MAX_OTHER_ACCOUNTS: Final = 10
+_ACCOUNT_ID: Final = re.compile(
+    r'(?<=[":])(?:\d{12}|o-[a-z0-9]{10,32})(?=[\\":./])'  # Alone, or in an ARN
+    r"|\b\d{12}(?=\.dkr[.-])"  # In an image's URI
+    r"|(?:(?<=\.com/)|(?<=\.cn/))\d{12}(?=/)"  # In a queue's URL
+)
+"""An account or organization id. Matches in JSON text, where a number is no account id."""
+
+
+def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
+    """Yield the report's unsuppressed findings as new ones, and one for a failed or incomplete scan."""
+    if document.destroyed:
+        return
+    create_scan_health = partial(_create_finding, document, level=SeverityLevel.HIGH, type=NO_RESOURCE_TYPE)
+
+    if document.error is not None:
+        cause = document.error.error_class
+        assessment = Assessment(rule=cause, release=__version__)
+        yield create_scan_health(SCAN_FAILURE_ID, digest=hash_shown_value(cause), assessment=assessment)
+        return
+
+    if incomplete := list(filter(is_incomplete, document.resources)):
+        causes_hash = hash_shown_value([[resource.logical_id, resource.cause] for resource in incomplete])
+        yield create_scan_health(
+            COVERAGE_GAP_ID,
+            digest=causes_hash,
+            value=ValueDetails(variant=causes_hash, gaps=hash_gaps(document.resources)),
+            assessment=Assessment(release=__version__),
+        )
+
+    for finding in sort_findings(document.findings):
+        yield convert_finding(finding, document)
+
+
+def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
+    """Return one of the report's findings as a new one of the history."""
+    identifiers = document.get_identifiers(finding)
+    return _create_finding(
+        document,
+        finding.logical_id,
+        format_path(finding.path),
+        type=finding.resource_type,
+        masked_id=finding.masked_id,
+        kind=finding.kind,
+        level=finding.severity.level,
+        digest=identify_value(finding),
+        suppression=finding.suppression,
+        resource=ResourceNames(
+            construct_path=identifiers.get("constructPath", ""), physical_id=identifiers.get("physicalId", "")
+        ),
+        value=ValueDetails(
+            summary=summarize_finding(finding),
+            excerpts=_build_excerpts(finding),
+            variant=_hash_variant(finding, document),
+            other_accounts=_list_other_accounts(finding, document.account),
+        ),
+        assessment=Assessment(
+            rule=finding.severity.rule,
+            reason=finding.severity.reason,
+            release=__version__,
+            is_drift=counts_as_drift(finding, document.policy),
+            revertible=finding.revertible,
+            awaits_deployment=finding.awaits_deployment,
+            rule_roles=finding.rule_roles,
+            lowered_by=finding.lowered_by,
+        ),
+        evidence=_convert_evidence(finding, document),
+    )
+
+
+def _convert_evidence(finding: Finding, document: ScanReport) -> TrackedEvidence:
+    evidence = finding.evidence
+    if evidence is None:
+        return TrackedEvidence(from_snapshot=finding.source is Source.SNAPSHOT)
+    observation = replace(
+        evidence.observation,
+        built_in_level=finding.severity.built_in_level,
+        is_provisional=bool(document.during_deployment),
+    )
+    return TrackedEvidence(
+        expectation=evidence.expectation, observation=observation, from_snapshot=evidence.from_snapshot
+    )
+
+
+def _build_missing_excerpts(finding: Finding) -> dict[str, str]:
+    path = shorten_middle(format_path(finding.path), MAX_EXCERPT_LENGTH)
+    return dict.fromkeys(SIDES, "(could not be shown)") | {"path": path}
+
+
+@fall_back_to(_build_missing_excerpts)
+def _build_excerpts(finding: Finding) -> dict[str, str]:
+    """Return the `path` of the part that differs, with its shortened `expected` and `live` values.
+
+    An absent value is omitted. A finding without a path, such as a deleted resource, has no excerpts.
+    """
+    path, *values = narrow_change(finding)
+    path = add_target(path, get_target(finding.path))
+    sides = zip(SIDES, values, format_excerpt_pair(*values), strict=True)
+    excerpts = {name: text for name, value, text in sides if value is not ABSENT}
+    if not path:
+        return {}
+    return excerpts | {"path": shorten_middle(format_path(path), MAX_EXCERPT_LENGTH)}
+
+
+def start_revisions(key: str, document: ScanReport) -> Revisions:
+    """Return the empty revisions of a finding that a scan adds to the history."""
+    return Revisions(id=hash_shown_value([key, document.scan_id])[:12])
+
+
+def _create_finding(document: ScanReport, logical_id: str, path: str = "", **fields: Any) -> TrackedFinding:
+    now = document.finished_at
+    key = compute_finding_key(document.stack_id, logical_id, path)
+    return TrackedFinding(
+        key=key,
+        logical_id=logical_id,
+        path=path,
+        state=FindingState.NEW,
+        timeline=Timeline(first_seen=now, last_seen=now, since=now, scan_id=document.scan_id),
+        revisions=start_revisions(key, document),
+        **fields,
+    )
+
+
+def _hash_variant(finding: Finding, document: ScanReport) -> str:
+    """Hash a finding's path and redacted live value, without the names of its resource and stack.
+
+    The same edit then has the same hash in each stack, such as `Shop-logs` in Shop and `Blog-logs` in Blog.
+    """
+    physical_id = document.get_identifiers(finding).get("physicalId", "")
+    own_name = re.split(r"[:/]", physical_id)[-1]
+    names = [physical_id, own_name, document.stack, finding.logical_id, document.account, document.region]
+    if finding.kind is Kind.ADDITION and isinstance(finding.live, Mapping):
+        names += map(str, finding.path[1:2])  # A script can give the child another name in each stack.
+    text = format_json([finding.path, finding.live])
+    for name in sorted(filter(None, names), key=len, reverse=True):
+        if name in text:
+            # Only where no letter or digit adjoins it: `Shop` in `Shop-logs`, but not in `Shopping`.
+            text = re.sub(rf"(?<![^\W_]){re.escape(name)}(?![^\W_])", "*", text)
+    return hash_shown_value(text)[:16]
+
+
+def _list_other_accounts(finding: Finding, own: str) -> tuple[str, ...]:
+    """Return the first account ids that only the live value names, other than `own`."""
+    live = set(_ACCOUNT_ID.findall(format_json(finding.live)))
+    expected = set(_ACCOUNT_ID.findall(format_json(finding.expected)))
+    return tuple(sorted(live - expected - {own})[:_MAX_OTHER_ACCOUNTS])

@@ -1,0 +1,42 @@
+"""Recognizes that a stack was destroyed, and closes its findings for the sinks and the event log."""
+
+from dataclasses import replace
+
+from driftwarden.core.model import SourceKind
+from driftwarden.findings.model.finding import (
+    FindingState,
+    TrackedFinding,
+)
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.reports.document import ScanReport
+
+
+def close_if_destroyed(history: FindingHistory) -> FindingHistory:
+    """Return the history as sinks see it: a stack without state has no open findings.
+
+    The stored findings stay open, because the state may have been deleted by mistake or to hide drift.
+    """
+    if not history.destroyed_at:
+        return history
+
+    def close(finding: TrackedFinding) -> TrackedFinding:
+        if not finding.is_open:
+            return finding
+        timeline = replace(finding.timeline, since=history.destroyed_at)
+        return replace(finding, state=FindingState.REMOVED, timeline=timeline)
+
+    findings = [close(finding) for finding in history.findings]
+    return history.model_copy(update={"findings": findings})
+
+
+def detect_destroyed(document: ScanReport, history: FindingHistory) -> ScanReport:
+    """Set `destroyed` if the stack is missing where an earlier scan read it.
+
+    A wrong name, bucket or prefix does not count. Account, region and name locate a CloudFormation stack.
+    """
+    if not (document.error and document.is_state_missing and history.state_uri):
+        return document
+    is_same_place = document.source is not SourceKind.CDKD or history.state_uri in document.error.message
+    if not is_same_place:
+        return document
+    return document.model_copy(update={"destroyed": True})

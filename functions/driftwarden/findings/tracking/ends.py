@@ -1,0 +1,177 @@
+"""Decides whether and how a finding ended.
+
+A finding that a scan does not report has not always ended: its resource may have been unreadable. So
+`find_end` needs a proof to close a finding. In later scans, `is_still_closed` only needs it to stay absent.
+
+The proofs are in `ScanInputs.proved_ends`. For example, the scan read the expected value again.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from driftwarden.compare.owners.other_stacks import find_foreign_attachments
+from driftwarden.core.findings import Finding, Suppression, SuppressionKind
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.findings.model.finding import END_REASONS, FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.model.value_hashes import identify_value
+from driftwarden.findings.tracking.evidence import ScanEvidence
+
+_MAY_EXIST: Final = "it may still exist with this value, and is no longer scanned"
+_MATCHES_AGAIN: Final = FindingEnd(FindingState.RESOLVED)
+"""The plain end: the live value is the expected value again."""
+_SUPPRESSIONS: Final = {
+    FindingState.ACCEPTED: SuppressionKind.ACCEPTANCE,
+    FindingState.IGNORED: SuppressionKind.RULE,
+}
+"""In order of precedence: a finding that is both accepted and ignored ends as accepted."""
+
+
+def find_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | None:
+    """Return how an open or ignored finding ended, or None if the scan does not prove an end.
+
+    Call it for a finding that the scan does not report as open. The first case that applies decides:
+
+    1. An acceptance or a rule hides the live value. That needs no further proof.
+    2. The resource was not compared, so nothing is proved.
+    3. It stands for a failed or incomplete scan, or the tool that manages the stack is known to make this
+       change. It is resolved.
+    4. The stack was destroyed, or the scan has a proof in `ScanInputs.proved_ends`.
+    """
+    if hidden := _find_hidden_end(evidence, finding):
+        return hidden
+    if not evidence.was_compared(finding.logical_id):
+        return None
+    if finding.is_scan_health or find_managing_tool_change(evidence, finding):
+        return FindingEnd(FindingState.RESOLVED)
+    return _find_proved_end(evidence, finding)
+
+
+def _find_hidden_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | None:
+    """Return the end of a finding at whose path an acceptance or a rule now hides the value."""
+    if finding.is_open:
+        role = _find_ignored_overwriter(evidence, finding)
+        if role and not _replaces_own_value(finding, role):
+            return FindingEnd(FindingState.OVERWRITTEN, f"role {role} replaced it with an ignored value")
+
+    suppressions = _find_suppressions(evidence, finding)
+    for state, kind in _SUPPRESSIONS.items():
+        if kind in suppressions:
+            return FindingEnd(state)
+    return None
+
+
+def _find_proved_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | None:
+    end = evidence.inputs.proved_ends.get(finding.key)
+    if evidence.document.destroyed:
+        # A finding without a path is about a deleted resource, so it leaves no live value behind.
+        end = FindingEnd(FindingState.REMOVED, remains_live=bool(finding.path))
+    if end is None or end == _MATCHES_AGAIN:
+        return end
+
+    # A running deploy saves incomplete states and may still roll back, so all other ends wait for it.
+    if evidence.document.during_deployment or _may_other_stack_be_changing(evidence, finding):
+        return None
+    has_left_stack = end.state in (FindingState.REMOVED, FindingState.REPLACED)
+    if has_left_stack and end.remains_live and not end.note:
+        return _warn_if_retained(evidence, finding, end)
+    return end
+
+
+def _warn_if_retained(evidence: ScanEvidence, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
+    """Return the end of a finding whose resource left the stack, with a warning unless it was deleted.
+
+    A deploy can retain the resource that it removes or replaces, or fail to delete it.
+    """
+    note = f"{END_REASONS[end.state]}; {_MAY_EXIST}"
+    if evidence.is_resource_deleted(finding):
+        return FindingEnd(end.state)
+    return end._replace(note=note)
+
+
+def _may_other_stack_be_changing(evidence: ScanEvidence, finding: TrackedFinding) -> bool:
+    """Return whether a deploy of another stack may be changing the finding's property.
+
+    For example, that stack attaches a policy to this stack's role.
+    """
+    record = evidence.inputs.records.get(finding.logical_id)
+    stacks = evidence.inputs.other_stacks
+    path = parse_path(finding.path)
+    if not record or not path:
+        return False
+    owners = find_foreign_attachments(record, str(path[0]), stacks)
+    # The answer is unknown while that stack is being deployed, and no otherwise.
+    return any(stacks.check_changing(owner.stack).is_unknown for owner in owners)
+
+
+def is_still_closed(evidence: ScanEvidence, finding: TrackedFinding) -> bool:
+    """Return whether this scan confirms that a closed finding is absent, or is still ignored.
+
+    Absence confirms nothing if a rule hides the value, or if the snapshot that showed it was lost.
+    """
+    lacks_snapshot = finding.evidence.from_snapshot and evidence.document.snapshot_reset
+    is_ignored = SuppressionKind.RULE in _find_suppressions(evidence, finding)
+    if finding.state is FindingState.IGNORED:
+        return is_ignored
+    if _find_ignored_overwriter(evidence, finding):
+        return True
+    is_absent = finding.key in evidence.inputs.proved_ends or evidence.is_absent(finding)
+    return is_absent and not lacks_snapshot and not is_ignored
+
+
+def get_suppression(
+    evidence: ScanEvidence, finding: TrackedFinding, state: FindingState
+) -> Suppression | None:
+    """Return the redacted rule or acceptance that closed a finding with this state, if any."""
+    kind = _SUPPRESSIONS.get(state)
+    if not kind:
+        return None
+    return _find_suppressions(evidence, finding).get(kind)
+
+
+def find_managing_tool_change(evidence: ScanEvidence, finding: TrackedFinding) -> Finding | None:
+    """Return what the scan reports at a finding's path as routine for the tool that manages the stack."""
+    for other in evidence.find_reported(finding):
+        if other.suppression and other.suppression.managed_by:
+            return other
+    return None
+
+
+def _find_suppressions(evidence: ScanEvidence, finding: TrackedFinding) -> dict[SuppressionKind, Suppression]:
+    found = (other.suppression for other in evidence.find_reported(finding))
+    return {item.kind: item for item in found if item and not item.managed_by}
+
+
+def _find_ignored_overwriter(evidence: ScanEvidence, finding: TrackedFinding) -> str:
+    """Return the role whose ignored value has replaced the finding's value, or ""."""
+    for other in evidence.find_reported(finding):
+        if not (other.suppression and other.suppression.author):
+            continue
+        if identify_value(other) != finding.digest or _is_unconfirmed_replacement(finding):
+            return other.suppression.author
+    return ""
+
+
+def _replaces_own_value(finding: TrackedFinding, role: str) -> bool:
+    """Return whether the role also wrote the last value before its rule existed."""
+    for edit in reversed(finding.revisions.edits):
+        if not edit.trusted_roles:
+            return bool(edit.digest) and edit.author is not None and edit.author.role == role
+        if not (edit.can_wait or edit.is_trusted):
+            return False
+    return False
+
+
+def _is_unconfirmed_replacement(finding: TrackedFinding) -> bool:
+    """Return whether a value replaced another, and is open only because a rule awaits its author.
+
+    For example, a person sets a value, and a role that a rule trusts overwrites it. If event history lags,
+    a scan records the role's value as a revision. The scan that confirms the role then sees an unchanged
+    hash, but must still end the person's finding as overwritten.
+    """
+    revisions = finding.revisions
+    last = revisions.find_edit(revisions.number)
+    previous = revisions.find_edit(revisions.number - 1)
+    if last is None or previous is None or not previous.digest:
+        return False
+    return last.can_wait and bool(last.trusted_roles) and previous.digest != last.digest

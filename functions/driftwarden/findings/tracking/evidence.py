@@ -1,0 +1,163 @@
+"""Answers what one scan compared, and what it reported at the path of a tracked finding.
+
+A scan that reports nothing for a value may not have compared it. The report lists such a value as a gap.
+A gap is fixable if the user can clear it, such as a denied read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import timedelta
+from functools import cached_property
+from typing import Any
+
+from driftwarden.compare.rules.path_index import PathIndex
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import Finding, GapCause, ResourceResult
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.model import (
+    NO_OTHER_STACKS,
+    Acceptance,
+    NotComparedCause,
+    OtherStacks,
+    Outcome,
+    Path,
+    ResourceState,
+)
+from driftwarden.core.rules.ignore_rules import FileRule
+from driftwarden.core.unconfirmed import UnconfirmedRevert
+from driftwarden.core.unknown_values import has_unknown
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingEnd, TrackedFinding
+from driftwarden.findings.tracking.handover import Handover
+from driftwarden.reports.document import ScanReport
+from driftwarden.secrets.redact import Redactor
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScanInputs:
+    """The state and settings that a scan used. They are not redacted, so they must not be stored.
+
+    Attributes:
+        records: The stack's resources by logical id.
+        undeleted: Those that a failed operation could not delete.
+        acceptances: Its acceptances by logical id.
+        rules: The rules of the rule file; None if they could not be read or recorded.
+        used_rules: Those that matched.
+        lacks_rules: Whether the rule file is invalid and has no valid version.
+        next_scan_within: The longest time until the next scan.
+        stack_revision: Identifies the stack's deployed state.
+        services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.
+        proved_ends: How findings of the history ended, by key.
+        handovers: The findings of the resources that came from other stacks.
+        is_deleted: Asks AWS whether the resource of a finding is gone, after it left the stack.
+    """
+
+    records: Mapping[str, ResourceState] = field(default_factory=dict, repr=False)
+    undeleted: frozenset[str] = frozenset()
+    acceptances: Mapping[str, Sequence[Acceptance]] = field(default_factory=dict, repr=False)
+    other_stacks: OtherStacks = NO_OTHER_STACKS
+    rules: tuple[FileRule, ...] | None = None
+    used_rules: Sequence[FileRule] = ()
+    lacks_rules: bool = False
+    next_scan_within: timedelta = timedelta()
+    stack_revision: str = ""
+    services: Mapping[str, str] = field(default_factory=dict)
+    unconfirmed_reverts: Sequence[UnconfirmedRevert] = ()
+    redactor: Redactor = field(default_factory=Redactor)
+    proved_ends: Mapping[str, FindingEnd] = field(default_factory=dict)
+    handovers: Sequence[Handover] = ()
+    is_deleted: Callable[[TrackedFinding], bool] = lambda _: False
+
+
+class ScanEvidence:
+    """A scan's report and inputs, indexed by resource and path."""
+
+    def __init__(self, document: ScanReport, inputs: ScanInputs | None = None) -> None:
+        self.document = document
+        self.inputs = inputs or ScanInputs()
+        self._resources = {resource.logical_id: resource for resource in document.resources}
+        self._deleted: dict[tuple[str, str], bool] = {}
+        self._causes = {resource.cause for resource in document.uncompared}
+
+    def was_compared(self, logical_id: str) -> bool:
+        """Return whether the scan compared at least part of a resource, or knows that it left the stack."""
+        if self.document.error or not self.document.covers(logical_id):
+            return False
+        if (resource := self._resources.get(logical_id)) is None:
+            # A resource that the report lacks has left the stack, unless the stack's list of resources is
+            # unreadable. The two placeholder ids are never in that list.
+            knows_all_resources = NotComparedCause.UNREADABLE_MAP not in self._causes
+            return knows_all_resources or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
+        return _was_resource_compared(resource, self.inputs.records.get(logical_id))
+
+    def was_path_compared(self, logical_id: str, path: Path) -> bool:
+        """Return whether the resource was compared, and nothing hid the value at a path of it."""
+        if not self.was_compared(logical_id):
+            return False
+        resource = self._resources.get(logical_id)
+        is_whole_resource = not path  # As in the finding of a deleted resource.
+        if resource is None or is_whole_resource:
+            return True
+        if any(gap.hides(path) for gap in resource.gaps):
+            return False
+
+        record = self.inputs.records.get(logical_id)
+        if record and _is_partly_compared(resource):
+            return _is_declared_value_known(record, path)
+        return True
+
+    def is_absent(self, finding: TrackedFinding) -> bool:
+        """Return whether the scan reports no drift at a finding's path, and no fixable gap could hide it."""
+        if any(not other.suppression for other in self.find_reported(finding)):
+            return False
+        resource = self._resources.get(finding.logical_id)
+        if resource and is_incomplete(resource):
+            return self.was_path_compared(finding.logical_id, parse_path(finding.path))
+        return self.was_compared(finding.logical_id)
+
+    def is_resource_deleted(self, finding: TrackedFinding) -> bool:
+        """Ask AWS whether a resource that left the stack is gone. The answer is cached."""
+        key = (finding.logical_id, finding.resource.physical_id)
+        if key not in self._deleted:
+            self._deleted[key] = self.inputs.is_deleted(finding)
+        return self._deleted[key]
+
+    def find_reported(self, finding: TrackedFinding) -> Iterator[Finding]:
+        """Yield what the scan reports at a tracked finding's path, including accepted and ignored values."""
+        return self._findings.find(finding.logical_id, finding.type, parse_path(finding.path))
+
+    @cached_property
+    def _findings(self) -> PathIndex[Finding]:
+        return PathIndex((finding.logical_id, finding.path, finding) for finding in self.document.findings)
+
+
+def _was_resource_compared(resource: ResourceResult, record: ResourceState | None) -> bool:
+    if resource.outcome in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED):
+        return False
+    if resource.cause is NotComparedCause.READ_FAILED:
+        # If the failed request was a listing of children, the resource itself was still read.
+        was_parent_read = bool(resource.list_gaps(GapCause.UNLISTED))
+        return was_parent_read and (record is None or not record.id_error)
+    if record and _is_partly_compared(resource):
+        return not record.id_error
+    return resource.cause is None
+
+
+def _is_partly_compared(resource: ResourceResult) -> bool:
+    """Return whether a failed request, an unresolved reference or a fixable gap left values out."""
+    if resource.cause in (NotComparedCause.READ_FAILED, NotComparedCause.UNRESOLVED_TOKEN):
+        return True
+    return any(gap.fixable for gap in resource.gaps)
+
+
+def _is_declared_value_known(record: ResourceState, path: Path) -> bool:
+    """Return whether the declared value has no unknown part or dynamic reference.
+
+    If the path leads into a list or a text, all of that list or text must be known.
+    """
+    declared: Any = record.properties
+    for step in path:
+        if isinstance(declared, Mapping):
+            declared = declared.get(step)
+    return not (has_unknown(declared) or "{{resolve:" in repr(declared))

@@ -1,0 +1,132 @@
+"""Numbers the confirmed changes of a finding, so that a sender can tell which ones it has not sent.
+
+A difference that only a running deployment shows can be a step of that deployment. It stays pending, and gets
+a number only if it lasts.
+
+For example, a port is opened (revision 1), widened (2) and closed (3). `Revisions.current` is the value of
+the last revision, or None if that is an end. `pending_since` is "" unless a change is waiting for its number.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from typing import Any, Final
+
+from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.core.model import SeverityLevel
+from driftwarden.core.unmanaged import MAX_RETRY_TIME
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.findings.tracking.ends import is_still_closed
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.reports.document import ScanReport
+
+MAX_DEFERRAL: Final = timedelta(hours=1)
+"""Limits how long a deployment of this or another stack, or a stale lock, can delay an alert."""
+
+
+def confirm_value(finding: TrackedFinding, document: ScanReport) -> TrackedFinding:
+    """Return a finding that the scan reported, with a new revision if it opened, changed or got worse.
+
+    The revision waits during this stack's deploy. A new finding also waits for another stack's deploy that
+    may declare its value.
+    """
+    current = finding.revisions.current
+    is_known = (
+        current is not None and current.digest == finding.digest and current.level.is_at_least(finding.level)
+    )
+    if is_known or not finding.assessment.is_drift or _is_recent_unmanaged_gap(finding, document):
+        return _revise(finding, pending_since="")
+    if _may_be_deployment_step(finding, document) or (finding.assessment.awaits_deployment and not current):
+        return _revise(finding, pending_since=finding.revisions.pending_since or document.finished_at)
+    return add_value(finding, finding)
+
+
+def track_rating(previous: TrackedFinding, finding: TrackedFinding) -> TrackedFinding:
+    """Return a reported finding with the revisions that a new rating of its unchanged value needs."""
+    current = previous.revisions.current
+    if current is None or current.digest != finding.digest or previous.level is finding.level:
+        return finding
+    if previous.assessment.release != finding.assessment.release and current.level is previous.level:
+        # Nothing happened in AWS if only the rules of a new release rate the value differently.
+        return restate_value(finding, level=finding.level)
+    if finding.level is current.level is SeverityLevel.CRITICAL:
+        # It is critical again, for example because the template no longer grants the same access.
+        return add_value(finding, finding)
+    return finding
+
+
+def confirm_end(finding: TrackedFinding, evidence: ScanEvidence) -> TrackedFinding:
+    """Return a closed finding with a revision for its end, and with whether this scan confirms that end."""
+    document = evidence.document
+    is_unchecked = not is_still_closed(evidence, finding)
+    was_pending_critical = finding.revisions.pending_since and finding.level is SeverityLevel.CRITICAL
+    if was_pending_critical and finding.state is FindingState.RESOLVED:
+        # It waited for another stack, which never declared the value. The exposure was real, so it gets a
+        # revision and an alert although it is over.
+        finding = add_value(finding, finding)
+    # Only a value that has a revision needs one for its end.
+    if finding.revisions.current is None:
+        finding = _revise(finding, pending_since="")
+    elif _may_be_deployment_step(finding, document):
+        finding = _revise(finding, pending_since=finding.revisions.pending_since or document.finished_at)
+    else:
+        finding = add_end(finding)
+    return _revise(finding, is_end_unchecked=is_unchecked)
+
+
+def add_value(finding: TrackedFinding, seen: TrackedFinding) -> TrackedFinding:
+    """Return a finding with a revision for the value and rating of `seen`.
+
+    An earlier value is kept only if it was more severe (a lower rank), because its alert may still be unsent.
+    """
+    revisions = finding.revisions
+    value = ConfirmedValue(
+        revision=revisions.number + 1,
+        level=seen.level,
+        digest=seen.digest,
+        rule=seen.assessment.rule,
+        reason=seen.assessment.reason,
+        seen_at=seen.timeline.last_seen,
+    )
+    values = (*(old for old in revisions.values if old.level.rank < value.level.rank), value)
+    return _revise(finding, number=value.revision, values=values, pending_since="")
+
+
+def add_end(finding: TrackedFinding) -> TrackedFinding:
+    """Return a finding with a revision for its end. The same value is then news if it returns."""
+    return _revise(finding, number=finding.revisions.number + 1, pending_since="", is_end_unchecked=False)
+
+
+def restate_value(finding: TrackedFinding, **fields: Any) -> TrackedFinding:
+    """Change fields of the current `ConfirmedValue` without a new revision. Nothing happened in AWS."""
+    revisions = finding.revisions
+    if (current := revisions.current) is None:
+        return finding
+    return _revise(finding, values=(*revisions.values[:-1], replace(current, **fields)))
+
+
+def skip_end_alert(finding: TrackedFinding) -> TrackedFinding:
+    """Return a finding whose end is no news, for example because only a setting changed."""
+    return _revise(finding, values=(), pending_since="")
+
+
+def _is_recent_unmanaged_gap(finding: TrackedFinding, document: ScanReport) -> bool:
+    """Return whether a failed read of an unmanaged resource is still retried without a message."""
+    if finding.logical_id != COVERAGE_GAP_ID or not document.ref.is_placeholder:
+        return False
+    return not has_elapsed(finding.timeline.first_seen, document.finished_at, MAX_RETRY_TIME)
+
+
+def _may_be_deployment_step(finding: TrackedFinding, document: ScanReport) -> bool:
+    """Return whether a change waits for a running deploy. A critical or overdue one does not."""
+    now = document.finished_at
+    return (
+        bool(document.during_deployment)
+        and finding.level is not SeverityLevel.CRITICAL
+        and not has_elapsed(finding.revisions.pending_since or now, now, MAX_DEFERRAL)
+    )
+
+
+def _revise(finding: TrackedFinding, **fields: Any) -> TrackedFinding:
+    return replace(finding, revisions=replace(finding.revisions, **fields))

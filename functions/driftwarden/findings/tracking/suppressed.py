@@ -1,0 +1,111 @@
+"""Updates a history's list of the findings that an acceptance or an ignore rule hides."""
+
+from dataclasses import replace
+
+from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.findings.model.finding import (
+    FindingEnd,
+    FindingState,
+    Revisions,
+    TrackedFinding,
+)
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.tracking.closing import close_finding
+from driftwarden.findings.tracking.conversion import convert_finding, start_revisions
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.revisions import add_end
+from driftwarden.findings.tracking.transitions import (
+    change_timeline,
+    keep_evidence,
+    start_attribution,
+    stays_ignored,
+)
+
+
+def list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[TrackedFinding]:
+    """List the accepted and ignored findings, most severe first. One that was not checked stays listed."""
+    document = evidence.document
+    suppressed_before = {finding.key: finding for finding in before.suppressed}
+    open_or_suppressed = {finding.key: finding for finding in before.open_findings} | suppressed_before
+
+    findings = {}
+    for key, finding in suppressed_before.items():
+        # Only a scan after the deploy can tell whether the deploy undid a role's value.
+        awaits_deploy = document.during_deployment and _get_role(finding)
+        was_compared = evidence.was_path_compared(finding.logical_id, parse_path(finding.path))
+        if awaits_deploy or not (was_compared or _is_undone(finding, evidence)):
+            findings[key] = finding
+
+    for reported in document.findings:
+        key = document.get_key(reported)
+        # What this scan reported replaces an entry that was kept above.
+        findings.pop(key, None)
+        old = suppressed_before.get(key)
+        # An exception is a person's acceptance or ignore rule.
+        if reported.suppression and reported.suppression.is_exception:
+            finding = _suppress(convert_finding(reported, document), reported.suppression, before)
+            if key in open_or_suppressed:
+                finding = _continue_suppressed(open_or_suppressed[key], finding)
+            if old:
+                # It was suppressed before, so its state has not changed in this scan.
+                finding = change_timeline(finding, since=old.timeline.since)
+            findings[key] = finding
+        elif old and stays_ignored(old, convert_finding(reported, document), evidence):
+            # The rules could not be loaded, so the last valid ones still decide.
+            findings[key] = change_timeline(old, last_seen=document.finished_at)
+    return sorted(findings.values(), key=lambda finding: finding.level.rank)
+
+
+def add_hidden_undos(
+    findings: list[TrackedFinding], before: FindingHistory, evidence: ScanEvidence
+) -> list[TrackedFinding]:
+    """Return a scan's findings with an end for each value that a `by` rule hid, and that someone undid.
+
+    For example, an intruder replaces a pipeline's code with the template's old code.
+    """
+    document = evidence.document
+    by_key = {finding.key: finding for finding in findings}
+    for hidden in before.suppressed:
+        if not _is_undone(hidden, evidence):
+            continue
+        revisions = start_revisions(hidden.key, document)
+        stored = by_key.get(hidden.key)
+        if stored and stored.revisions.id:
+            revisions = stored.revisions
+        # Release 0.6.0 stored no `rule_roles`.
+        roles = hidden.assessment.rule_roles or (_get_role(hidden),)
+        assessment = replace(hidden.assessment, rule_roles=roles)
+        undone = replace(hidden, revisions=revisions, suppression=None, assessment=assessment)
+        by_key[hidden.key] = close_finding(add_end(undone), FindingState.RESOLVED, document.finished_at)
+    return list(by_key.values())
+
+
+def _get_role(finding: TrackedFinding) -> str:
+    """Return the role whose `by` rule hides a finding, or ""."""
+    if finding.suppression is None:
+        return ""
+    return finding.suppression.author
+
+
+def _is_undone(hidden: TrackedFinding, evidence: ScanEvidence) -> bool:
+    """Return whether the scan proves that a role's hidden value is gone, and no deploy explains that."""
+    if not _get_role(hidden) or evidence.document.during_deployment or any(evidence.find_reported(hidden)):
+        return False
+    return evidence.inputs.proved_ends.get(hidden.key) == FindingEnd(FindingState.RESOLVED)
+
+
+def _suppress(finding: TrackedFinding, suppression: Suppression, before: FindingHistory) -> TrackedFinding:
+    """Return a reported finding as a new entry of `FindingHistory.suppressed`."""
+    state = FindingState.ACCEPTED
+    if suppression.kind is SuppressionKind.RULE:
+        state = FindingState.IGNORED
+    return replace(start_attribution(finding, before), state=state, revisions=Revisions())
+
+
+def _continue_suppressed(previous: TrackedFinding, finding: TrackedFinding) -> TrackedFinding:
+    """Return a suppressed finding with its earlier age, and with its author if the value is the same."""
+    if previous.digest == finding.digest:
+        finding = replace(finding, attribution=previous.attribution)
+    finding = keep_evidence(finding, previous)
+    return change_timeline(finding, first_seen=previous.timeline.first_seen)

@@ -1,0 +1,158 @@
+"""Works out the next state of each finding from one scan.
+
+A finding that the scan reports is new, changed or persisting. The `digest` of its live value tells the last
+two apart. `closing.py` handles the others. Each new value and each end then gets a revision, which alerts.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.findings.model.finding import (
+    COVERAGE_GAP_ID,
+    FindingState,
+    TrackedFinding,
+)
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import Attribution
+from driftwarden.findings.tracking.closing import update_unreported
+from driftwarden.findings.tracking.conversion import extract_findings
+from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.gaps import follow_gaps
+from driftwarden.findings.tracking.revisions import (
+    MAX_DEFERRAL,
+    confirm_end,
+    confirm_value,
+    track_rating,
+)
+from driftwarden.reports.document import ScanReport
+
+
+def update_findings(before: FindingHistory, evidence: ScanEvidence) -> list[TrackedFinding]:
+    """Return the findings that a scan reports, and then the history's others, each with its revisions."""
+    document = evidence.document
+    previous = {finding.key: finding for finding in before.findings}
+    reported = _update_reported(before, previous, evidence)
+    findings = [confirm_value(finding, document) for finding in reported.values()]
+
+    for key, stored in previous.items():
+        if key in reported:
+            continue
+        finding = stored
+        if document.covers(finding.logical_id):
+            finding = update_unreported(finding, evidence)
+        if not finding.is_open:
+            finding = confirm_end(finding, evidence)
+        findings.append(finding)
+    return findings
+
+
+def _update_reported(
+    before: FindingHistory, previous: Mapping[str, TrackedFinding], evidence: ScanEvidence
+) -> dict[str, TrackedFinding]:
+    """Return the findings that the scan reports as open, by key."""
+    document = evidence.document
+    is_first_scan = not before.state_uri and not document.is_partial
+
+    reported = {}
+    for found in _iter_reported(document, previous):
+        finding = start_attribution(found, before)
+        if finding.key in previous:
+            finding = _update_present(previous[finding.key], finding)
+        if is_first_scan:
+            finding = change_timeline(finding, is_initial=True)
+        reported[finding.key] = finding
+
+    # A value that was suppressed before is no new edit: its acceptance or rule has ended, or is unreadable.
+    for old in before.suppressed:
+        new = reported.get(old.key)
+        if new is None or new.state is not FindingState.NEW or new.digest != old.digest:
+            continue
+        if stays_ignored(old, new, evidence):
+            del reported[old.key]
+        else:
+            reported[old.key] = _reopen_suppressed(old, new)
+
+    return {key: _limit_deferral(finding, evidence) for key, finding in reported.items()}
+
+
+def _iter_reported(document: ScanReport, previous: Mapping[str, TrackedFinding]) -> Iterator[TrackedFinding]:
+    """Yield the findings that a scan adds or updates. `previous` has those of the history, by key."""
+    for finding in extract_findings(document):
+        if finding.logical_id != COVERAGE_GAP_ID:
+            yield finding
+        elif incomplete := follow_gaps(previous.get(finding.key), finding, document):
+            yield incomplete
+
+
+def start_attribution(finding: TrackedFinding, before: FindingHistory) -> TrackedFinding:
+    """Assume that the value is new, so that it was written after its resource was last read."""
+    return replace(finding, attribution=Attribution(edited_after=before.get_read_time(finding.logical_id)))
+
+
+def _update_present(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
+    """Continue a stored finding with what the scan has found. One that was closed is new again."""
+    revisions = previous.revisions
+    if not revisions.id:  # Its revisions went to another key (see `moves.py`).
+        revisions = found.revisions
+    timeline = replace(found.timeline, ended_before=previous.last_ended_at, count=previous.timeline.count + 1)
+    finding = replace(found, timeline=timeline, revisions=revisions)
+    if previous.is_open:
+        finding = _continue_open(previous, keep_evidence(finding, previous))
+    return track_rating(previous, finding)
+
+
+def _continue_open(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
+    """Return a finding that was already open as changed, or as persisting with its author."""
+    earlier = previous.timeline
+    if previous.digest != found.digest:
+        timeline = replace(found.timeline, first_seen=earlier.first_seen)
+        return replace(found, state=FindingState.CHANGED, timeline=timeline)
+
+    timeline = replace(
+        found.timeline,
+        first_seen=earlier.first_seen,
+        since=earlier.since,
+        is_initial=earlier.is_initial,
+        was_suppressed=earlier.was_suppressed,
+    )
+    return replace(found, state=FindingState.PERSISTING, attribution=previous.attribution, timeline=timeline)
+
+
+def keep_evidence(finding: TrackedFinding, previous: TrackedFinding) -> TrackedFinding:
+    """Keep the earlier evidence if this scan ran during a deployment, because it can see any step of that."""
+    if finding.evidence.is_provisional:
+        return replace(finding, evidence=previous.evidence)
+    return finding
+
+
+def _reopen_suppressed(old: TrackedFinding, new: TrackedFinding) -> TrackedFinding:
+    """Open a finding whose acceptance or rule ended. There was no edit, so it keeps its age and author."""
+    first_seen = old.timeline.first_seen
+    return replace(
+        new,
+        timeline=replace(new.timeline, was_suppressed=True, first_seen=first_seen, since=first_seen),
+        attribution=replace(new.attribution, author=old.attribution.author),
+    )
+
+
+def _limit_deferral(finding: TrackedFinding, evidence: ScanEvidence) -> TrackedFinding:
+    """Stop waiting for another stack's deployment if the next scan may come after `MAX_DEFERRAL`."""
+    if not finding.assessment.awaits_deployment:
+        return finding
+    max_wait = MAX_DEFERRAL - evidence.inputs.next_scan_within
+    if not has_elapsed(finding.timeline.first_seen, evidence.document.finished_at, max_wait):
+        return finding
+    return replace(finding, assessment=replace(finding.assessment, awaits_deployment=False))
+
+
+def stays_ignored(old: TrackedFinding, new: TrackedFinding, evidence: ScanEvidence) -> bool:
+    """Return whether the rules are unknown, and the last valid ones ignored this value at this severity."""
+    is_same = (old.state, old.digest, old.level) == (FindingState.IGNORED, new.digest, new.level)
+    return evidence.inputs.lacks_rules and is_same
+
+
+def change_timeline(finding: TrackedFinding, **fields: Any) -> TrackedFinding:
+    """Return the finding with other values for fields of its `Timeline`."""
+    return replace(finding, timeline=replace(finding.timeline, **fields))

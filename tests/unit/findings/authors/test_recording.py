@@ -1,0 +1,226 @@
+"""Which findings get an author, and which edits are recorded with it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from driftwarden.core.evidence import Observation
+from driftwarden.core.findings import Kind
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.authors.recording import MAX_EDITS, track_authors
+from driftwarden.findings.model.edits import Author, AuthorState, Edit, Writer
+from driftwarden.findings.model.finding import ConfirmedValue, FindingState, Revisions, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import Attribution, Timeline, TrackedEvidence
+from driftwarden.findings.model.value_hashes import identify_value
+from tests.support.scan.fake_cloudtrail import NOW, TIMEOUT
+from tests.support.tables import table
+
+SEEN = "2026-03-01T11:00:00Z"
+DIGEST = identify_value(TIMEOUT)
+MEDIUM = SeverityLevel.MEDIUM
+CRITICAL = SeverityLevel.CRITICAL
+
+
+def name_author(person: str, state: AuthorState = AuthorState.UNCONFIRMED, role: str = "") -> Author:
+    return Author(state=state, role=role, identities=(Writer(person=person, event="Set"),))
+
+
+TOOL = name_author("job", AuthorState.CONFIRMED, "Tool")
+ANN = name_author("ann")
+NOBODY = Author(state=AuthorState.PENDING)
+EDIT = Edit(revision=1, digest=DIGEST, level=MEDIUM, seen_at=SEEN, author=TOOL)
+UNDO = Edit(revision=2, level=MEDIUM, seen_at=SEEN, author=NOBODY)
+VALUE = ConfirmedValue(revision=1, level=MEDIUM, digest=DIGEST, seen_at=SEEN)
+OPEN = TrackedFinding(
+    key="key",
+    logical_id="Orders",
+    type="AWS::SQS::Queue",
+    path="VisibilityTimeout",
+    state=FindingState.PERSISTING,
+    level=MEDIUM,
+    digest=DIGEST,
+    timeline=Timeline(first_seen=SEEN, last_seen=NOW, since=SEEN),
+    evidence=TrackedEvidence(observation=Observation(expected=30)),
+    revisions=Revisions(number=1, values=(VALUE,)),
+)
+
+
+def close(*edits: Edit, number: int = 2, **fields: Any) -> TrackedFinding:
+    revisions = Revisions(number=number, values=(VALUE,), edits=edits)
+    return replace(OPEN, revisions=revisions, **{"state": FindingState.RESOLVED} | fields)
+
+
+def report(level: SeverityLevel = MEDIUM, **fields: Any) -> Any:
+    return replace(TIMEOUT, severity=replace(TIMEOUT.severity, level=level), **fields)
+
+
+@pytest.fixture(autouse=True)
+def _allow_any_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("driftwarden.findings.authors.recording.can_wait_for_author", lambda *_: True)
+
+
+def create_source(author: Author = ANN) -> Mock:
+    return Mock(**{f"{name}.return_value": author for name in ("find", "find_new", "refresh")})
+
+
+def track(finding: TrackedFinding, reported: Any, source: Mock | None, **scan: Any) -> TrackedFinding:
+    """Return a finding after a scan that reports `reported`, or nothing."""
+    fields = {
+        "during_deployment": "",
+        "destroyed": False,
+        "finished_at": NOW,
+        "covers": lambda _: True,
+    } | scan
+    document = Mock(findings=[reported] * bool(reported), get_key=lambda _: "key", started_at=NOW, **fields)
+    history = FindingHistory(stack="Shop", region="us-east-1")
+    name = "suppressed" if finding.state is FindingState.IGNORED else "findings"
+    after = track_authors(
+        history, history.model_copy(update={name: [finding]}), Mock(document=document), source
+    )
+    return [*after.findings, *after.suppressed][0]
+
+
+HIDDEN = replace(OPEN, state=FindingState.IGNORED)
+TRUSTED = report(trusted_roles=("Tool",), rule_roles=("Tool",))
+DEPLOYING = {"during_deployment": "UPDATE_IN_PROGRESS"}
+
+
+@table(
+    "finding, reported, scan, has_author",
+    {
+        "open": (OPEN, report(), {}, True),
+        "critical": (OPEN, report(CRITICAL), {}, True),
+        "deleted": (replace(OPEN, kind=Kind.DELETED, path=""), report(), {}, True),
+        "not reported": (OPEN, None, {}, False),
+        "during a deploy": (OPEN, report(), DEPLOYING, False),
+        "critical during a deploy": (OPEN, report(CRITICAL), DEPLOYING, True),
+        "hidden": (HIDDEN, report(), {}, False),
+        "hidden by a role's rule": (HIDDEN, TRUSTED, {}, True),
+        "closed by that rule": (close(EDIT, state=FindingState.OVERWRITTEN), TRUSTED, {}, False),
+    },
+)
+def test_lookup(finding: TrackedFinding, reported: Any, scan: Any, has_author: bool) -> None:
+    assert (track(finding, reported, create_source(), **scan).attribution.author is ANN) is has_author
+
+
+@table(
+    "reported, source, doubt",
+    {
+        "no rule": (report(), None, None),
+        "rule": (TRUSTED, None, "the setting `attribution` is off"),
+        "lookup": (TRUSTED, create_source(), ""),
+    },
+)
+def test_rule_without_event_history_says_why_it_hides_nothing(reported: Any, source: Any, doubt: Any) -> None:
+    (edit,) = track(OPEN, reported, source).revisions.edits
+    assert (edit.author and edit.author.doubt) == doubt
+
+
+@table(
+    "stored, found, fields, revision, corrections",
+    {
+        "first author": (None, ANN, {}, 1, 0),
+        "same author": (TOOL, TOOL, {}, 1, 0),
+        "late record": (NOBODY, ANN, {}, 1, 0),
+        "late confirmation": (ANN, TOOL, {}, 1, 1),
+        "writer that was ruled out": (ANN, NOBODY, {}, 1, 0),
+        "lost confirmation": (TOOL, ANN, {}, 2, 1),
+        "lost confirmation of a critical value": (TOOL, ANN, {"level": CRITICAL}, 1, 1),
+        "lost confirmation of a value that opens": (TOOL, ANN, {"state": FindingState.NEW}, 1, 1),
+    },
+)
+def test_later_lookup(stored: Any, found: Author, fields: Any, revision: int, corrections: int) -> None:
+    finding = replace(OPEN, attribution=Attribution(author=stored), **fields)
+    finding = track(finding, report(), create_source(found))
+    assert (finding.revisions.number, finding.attribution.author_corrections) == (revision, corrections)
+
+
+@table(
+    "finding, reported, can_wait",
+    {
+        "ordinary": (OPEN, report(), True),
+        "critical": (OPEN, report(CRITICAL), False),
+        "deletion": (replace(OPEN, kind=Kind.DELETED), report(), False),
+    },
+)
+def test_wait(finding: TrackedFinding, reported: Any, can_wait: bool) -> None:
+    assert track(finding, reported, create_source(NOBODY)).revisions.edits[0].can_wait is can_wait
+
+
+@table(
+    "finding, edits",
+    {
+        "new value": (OPEN, [(1, None)]),
+        "recorded value": (replace(OPEN, revisions=replace(OPEN.revisions, edits=(EDIT,))), [(1, None)]),
+        "second value": (
+            replace(OPEN, revisions=Revisions(number=2, values=(replace(VALUE, revision=2),), edits=(EDIT,))),
+            [(1, ANN), (2, None)],
+        ),
+        "step of a deploy": (replace(OPEN, digest="0"), []),
+        "step of a deploy after an edit": (
+            replace(OPEN, digest="0", revisions=replace(OPEN.revisions, edits=(EDIT,))),
+            [(1, ANN)],
+        ),
+        "no revision yet": (replace(OPEN, revisions=Revisions()), []),
+        "undo of a tool's edit": (close(EDIT), [(1, ANN), (2, ANN)]),
+        "undo without an edit": (close(), [(2, ANN)]),
+        "end that waits for a deploy": (close(replace(EDIT, revision=0), number=1), [(0, ANN)]),
+        "revert": (close(EDIT, state=FindingState.REVERTED), [(1, ANN), (2, None)]),
+    },
+)
+def test_edits(finding: TrackedFinding, edits: list[Any]) -> None:
+    recorded = track(finding, None, create_source()).revisions.edits
+    assert [(edit.revision, edit.author) for edit in recorded] == edits
+
+
+@table(
+    "finding, has_source, is_looked_up",
+    {
+        "tool's edit": (close(EDIT), True, True),
+        "person's edit": (close(replace(EDIT, author=ANN)), True, True),
+        "edit without an author": (close(replace(EDIT, author=None)), True, True),
+        "critical edit": (close(replace(EDIT, level=CRITICAL)), True, True),
+        "unknown expected value": (close(EDIT, evidence=TrackedEvidence()), True, False),
+        "no event history": (close(EDIT), False, False),
+    },
+)
+def test_author_of_an_undo(finding: TrackedFinding, has_source: bool, is_looked_up: bool) -> None:
+    source = create_source()
+    source.refresh.side_effect = lambda *call: call[2]
+    edit, undo = track(finding, None, source if has_source else None).revisions.edits
+    assert (undo.author is ANN, edit.author) == (is_looked_up, finding.revisions.edits[0].author)
+
+
+LIVE: Any = 7
+
+
+@table(
+    "finding, reported, scan, times",
+    {
+        "undo": (close(EDIT, UNDO), None, {}, [SEEN, NOW]),
+        "older undo": (close(UNDO, replace(UNDO, revision=3), number=3), None, {}, [SEEN, NOW]),
+        "edit without an author": (close(replace(EDIT, author=None), UNDO), None, {}, [NOW]),
+        "undo outside a partial scan": (close(EDIT, UNDO), None, {"covers": lambda _: False}, [SEEN, SEEN]),
+        "reverted value": (close(EDIT, state=FindingState.REVERTED), None, {}, [SEEN]),
+        "accepted value": (close(EDIT, state=FindingState.ACCEPTED), report(), {}, [NOW]),
+        "other accepted value": (close(EDIT, state=FindingState.ACCEPTED), report(live=LIVE), {}, [SEEN]),
+        "value that returned": (close(EDIT, state=FindingState.NEW), report(), {}, [SEEN]),
+    },
+)
+def test_earlier_edit_is_looked_up_until_it_was_last_seen(
+    finding: TrackedFinding, reported: Any, scan: Any, times: list[str]
+) -> None:
+    source = create_source()
+    track(finding, reported, source, **scan)
+    assert [call.args[3] for call in source.refresh.call_args_list] == times
+
+
+def test_only_the_latest_edits_are_kept() -> None:
+    edits = [replace(EDIT, revision=number) for number in range(1, MAX_EDITS + 1)]
+    recorded = track(close(*edits, number=MAX_EDITS + 1), None, None).revisions.edits
+    assert [edit.revision for edit in recorded] == list(range(2, MAX_EDITS + 2))
