@@ -13,7 +13,7 @@ from aws_lambda_powertools.logging.formatter import LambdaPowertoolsFormatter
 from driftwarden.aws.clients import close_default_connections
 from driftwarden.core.errors import DriftwardenError, get_cause, summarize_error
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 SERVICE: Final = "driftwarden-lambda"
 

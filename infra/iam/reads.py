@@ -26,7 +26,7 @@ from driftwarden.remediation.permissions.actions import (
     list_update_read_actions,
 )
 from driftwarden.resources.schema.store import list_known_types
-from driftwarden.secrets.fetch import (
+from driftwarden.secrets.resolve.fetch import (
     BATCH_GET_SECRET,
     DECRYPT,
     GET_PARAMETER,

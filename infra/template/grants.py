@@ -16,7 +16,7 @@ import aws_cdk as cdk
 
 from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
 from driftwarden.core.settings import BucketName
-from driftwarden.secrets.fetch import GET_SECRET
+from driftwarden.secrets.resolve.fetch import GET_SECRET
 
 from ..config.fields import KeyArn, ReadAction, SecretArn
 from ..iam.reads import PARAMETER_CONTEXT, S3_EXPRESS_SESSION, SECRET_SUFFIX

@@ -24,7 +24,7 @@ from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.stack import scan_stacks
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from scan_stack import alerts, sinks, storage
 from scan_stack.comparison import Comparison
 from scripts.emulator.server import ACCOUNT, Emulator

@@ -29,7 +29,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource, scan_stacks
 from driftwarden.secrets import OfflineResolver
-from driftwarden.secrets.declaration_hashes import hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_value
 
 REF = StackRef("Shop", "eu-west-1")
 

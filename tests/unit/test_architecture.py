@@ -30,8 +30,8 @@ def test_only_the_redactor_and_parsers_create_redacted_types() -> None:
     creators = {name for name, source in SOURCES.items() if creation.search(source)}
     assert {name.removeprefix("functions/driftwarden/") for name in creators} == {
         "core/redacted.py",
-        "secrets/findings.py",
-        "secrets/redact.py",
+        "secrets/output/findings.py",
+        "secrets/by_value/redact.py",
         "scan/evaluate/evaluation.py",  # Numbers the paths that redaction made equal.
         "core/formatting/paths.py",  # Parses stored paths.
         "findings/model/finding.py",  # Reads a path from the finding history.

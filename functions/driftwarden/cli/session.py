@@ -19,7 +19,7 @@ from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.sources import open_source
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.ownership.lookup import OwnershipOptions
 from driftwarden.state.ownership.storage import IndexStorage
 from driftwarden.state.source import StackSource

@@ -31,7 +31,7 @@ from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope
 from driftwarden.gate.run_names import PlanReference, list_run_names
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.secrets.patterns import mask_text_credentials
+from driftwarden.secrets.by_form.patterns import mask_text_credentials
 
 _OUTPUTS: Final = {
     "reports": "ReportsBucket",

@@ -14,9 +14,9 @@ from driftwarden.core.model import Path
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.keep.text import TemplateText
 from driftwarden.secrets import MASK, Redactor
-from driftwarden.secrets.credentials import mask_credentials
-from driftwarden.secrets.mask import get_nested_value
-from driftwarden.secrets.patterns import mask_yaml_credentials
+from driftwarden.secrets.by_form.credentials import mask_credentials
+from driftwarden.secrets.by_form.patterns import mask_yaml_credentials
+from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.state.template.evaluator import list_variables
 from driftwarden.state.template.parser import Template, has_no_echo, parse_template
 

@@ -23,7 +23,7 @@ from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.policy_copies import has_unequal_copies
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets.entropy import is_opaque
+from driftwarden.secrets.text.entropy import is_opaque
 
 _VARIABLE_PATH: Final = re.compile(r"(?i)(Variables?|DefaultArguments|OptionSettings)/|Environment/\d")
 """Matches the path of a variable, such as `Environment/Variables/TOKEN` or `Environment/0/Value`."""

@@ -29,8 +29,8 @@ from driftwarden.keep.pairing import normalize
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.text import TemplateEdit, TemplateText
 from driftwarden.secrets import MASK
-from driftwarden.secrets.credentials import mask_credentials
-from driftwarden.secrets.entropy import is_opaque
+from driftwarden.secrets.by_form.credentials import mask_credentials
+from driftwarden.secrets.text.entropy import is_opaque
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.functions import to_text
 from driftwarden.state.template.parser import has_no_echo

@@ -16,7 +16,7 @@ from driftwarden.keep.identifiers import Identifier
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.second_stack import GENERIC_VALUE, SECOND_VALUE, count_texts, create_second_stack
 from driftwarden.keep.stack_identifiers import StackIdentifiers
-from driftwarden.secrets.entropy import is_opaque
+from driftwarden.secrets.text.entropy import is_opaque
 
 
 def check_other_stacks(before: TemplateDraft, after: TemplateDraft, identifiers: StackIdentifiers) -> None:

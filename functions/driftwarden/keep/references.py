@@ -20,7 +20,7 @@ from driftwarden.keep.identifiers import AWS_TERMS, Identifier, IdentifierSource
 from driftwarden.keep.lost_references import check_keeps_references
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.stack_identifiers import StackIdentifiers
-from driftwarden.secrets.entropy import is_opaque
+from driftwarden.secrets.text.entropy import is_opaque
 from driftwarden.state.template.evaluator import list_variables
 
 _GENERATED_NAME: Final = re.compile(r"\$\{AWS::StackName\}[\w-]*-(\w{12,13})\b")

@@ -21,7 +21,7 @@ from driftwarden.keep.expression_inputs import list_inputs
 from driftwarden.keep.identifiers import DISTINCTIVE, UNKNOWN_CONDITION, Identifier, IdentifierSource
 from driftwarden.keep.second_stack import GENERIC_VALUE, create_second_stack
 from driftwarden.resources.schema import get_schema
-from driftwarden.secrets.entropy import is_opaque
+from driftwarden.secrets.text.entropy import is_opaque
 from driftwarden.state.template.evaluator import list_variables
 from driftwarden.state.template.identifiers import IMMUTABLE_NAME
 

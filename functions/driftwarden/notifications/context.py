@@ -13,7 +13,7 @@ from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.notifications.causes import Route
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.location import ReportLocation
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 
 class StoredReport(NamedTuple):

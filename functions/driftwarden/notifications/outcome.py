@@ -13,7 +13,7 @@ from driftwarden.findings.model.sent import Incident
 from driftwarden.findings.storage.store import StoredRecord
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.grouping import Message
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 R = TypeVar("R", bound=FactRecord)
 

@@ -59,7 +59,7 @@ from driftwarden.secrets import (
     register_live_secrets,
     resolve_baseline,
 )
-from driftwarden.secrets.findings import MASKED_VALUE
+from driftwarden.secrets.output.findings import MASKED_VALUE
 from driftwarden.state.source import StackSource
 from driftwarden.state.template.unknowns import UnknownReasons
 

@@ -19,7 +19,7 @@ from driftwarden.keep.declarations import DeclarationComparer
 from driftwarden.keep.next_values import list_undetermined
 from driftwarden.keep.traces import trace_expression
 from driftwarden.predeploy.deployed import DeployedStack
-from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.state.template.evaluator import Evaluator
 
 

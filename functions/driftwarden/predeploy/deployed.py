@@ -16,7 +16,7 @@ from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.keep.next_values import mark_undetermined
 from driftwarden.secrets import LiveResolver
-from driftwarden.secrets.fetch import ResolvedReference
+from driftwarden.secrets.resolve.fetch import ResolvedReference
 from driftwarden.state.source import StackSource
 from driftwarden.state.template.evaluator import Evaluator
 from driftwarden.state.template.inputs import StackInputs

@@ -24,7 +24,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import resolve_baseline
-from driftwarden.secrets.moved import mask_moved_secrets
+from driftwarden.secrets.output.moved import mask_moved_secrets
 
 
 def report_operation(scanner: ResourceScanner) -> ResourceScanner:

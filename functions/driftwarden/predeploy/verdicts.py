@@ -35,7 +35,7 @@ from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets.declaration_hashes import hash_declaration
+from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
 _MAX_NAMES: Final = 3
 _IF_DELETED_BY_HAND: Final = {

@@ -37,7 +37,7 @@ from driftwarden.scan.resource.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, rescan_resource
 from driftwarden.secrets import Redactor
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.state import LockOperation
 from driftwarden.state.acceptances import AcceptanceEntry, hash_scope
 from driftwarden.state.lock import StackLock

@@ -30,9 +30,9 @@ from driftwarden.scan.resource.policy_copies import has_unequal_copies
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import ResolvedBaseline, mask_value
-from driftwarden.secrets.aliases import get_aliases
-from driftwarden.secrets.mask import get_nested_value
-from driftwarden.secrets.state_policy import check_state_write
+from driftwarden.secrets.by_path.aliases import get_aliases
+from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.output.state_policy import check_state_write
 
 _LAST_VERSION_WITH_EDITED_PROPERTIES: Final = 11
 """Later releases of cdkd never accept into `properties`, because the next deploy would delete the value."""

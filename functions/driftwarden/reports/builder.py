@@ -13,7 +13,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import Outcome, StackRef
 from driftwarden.reports.document import Notice, ScanMetadata, ScanReport, ScanSummary
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.version import __version__
 
 

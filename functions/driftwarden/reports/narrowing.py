@@ -11,7 +11,7 @@ from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.list_diff import diff_lists
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.policy_copies import remove_target
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 
 class NarrowedChange(NamedTuple):

@@ -21,7 +21,7 @@ from driftwarden.core.model import Outcome, Path
 from driftwarden.reports.display import sort_findings, sort_gaps
 from driftwarden.reports.summary_line import format_coverage, format_stack, format_summary
 from driftwarden.reports.text import SEVERITY_STYLES
-from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
+from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
 
 _MAX_FINDINGS: Final = 5
 _MAX_GAPS: Final = 3

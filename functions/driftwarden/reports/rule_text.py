@@ -17,7 +17,7 @@ from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
 from driftwarden.secrets import MASK
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 _TABLE_HEADER: Final = re.compile(r"\s*\[\[?\s*(ignore|severity|exclude|alerts|reminders)\s*\]")
 

@@ -21,7 +21,7 @@ from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, StackState
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
-from driftwarden.secrets.declaration_hashes import hash_declaration, hash_lasting_child, hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_declaration, hash_lasting_child, hash_value
 from driftwarden.state.bucket import FetchedObject, StateBucket, get_etag
 
 _ADVICE: Final = {

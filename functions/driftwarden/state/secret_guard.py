@@ -8,7 +8,7 @@ from typing import Any, Final
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import get_value, iter_differing_paths
 from driftwarden.secrets import Redactor
-from driftwarden.secrets.state_policy import check_state_write
+from driftwarden.secrets.output.state_policy import check_state_write
 
 _PROPERTY_FIELDS: Final = ("properties", "observedProperties")
 _EMPTY_RECORD: Final = ResourceState(logical_id="", resource_type="", physical_id="", properties={})

@@ -17,7 +17,7 @@ from driftwarden.fleet import member_accounts
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts, load_members
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.handlers.fleet import (
     ACCOUNTS,
     SECRET,

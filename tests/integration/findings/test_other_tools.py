@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ResourceState
-from driftwarden.secrets.declaration_hashes import hash_lasting_child
+from driftwarden.secrets.output.declaration_hashes import hash_lasting_child
 from driftwarden.state.acceptances import AcceptanceEntry, _hash_scope
 from tests.support.cloudformation.account import Account
 

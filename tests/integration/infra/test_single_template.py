@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
-from driftwarden.secrets.fetch import GET_PARAMETER, GET_PARAMETERS
+from driftwarden.secrets.resolve.fetch import GET_PARAMETER, GET_PARAMETERS
 from driftwarden.state.template.inputs import StackInputs
 from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import TemplateResolver

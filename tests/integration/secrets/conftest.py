@@ -15,7 +15,7 @@ from moto import mock_aws
 
 import driftwarden.remediation.apply.revert
 from driftwarden.aws.clients import Clients
-from driftwarden.secrets.encodings import generate_variants
+from driftwarden.secrets.by_value.encodings import generate_variants
 from runtime import function as runtime
 from tests.support.gate.step_functions import ACCOUNT, MACHINES
 from tests.support.leaks.harness import REGION, REPORTS_BUCKET, LeakHarness, build_api_interceptor
@@ -62,7 +62,7 @@ def harness(
     monkeypatch.setattr(Clients, "_create_session", lambda clients: session)
     # Simulate a cold start and keep these clients out of other tests.
     monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
-    monkeypatch.setattr("driftwarden.secrets.redact.generate_variants", CACHED_VARIANTS)
+    monkeypatch.setattr("driftwarden.secrets.by_value.redact.generate_variants", CACHED_VARIANTS)
     monkeypatch.setattr(
         driftwarden.remediation.apply.revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None
     )

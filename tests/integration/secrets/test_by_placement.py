@@ -84,8 +84,10 @@ def test_every_placement_would_show_without_masking(
     planted: LeakHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     disable_redaction(monkeypatch, frozenset({"*"}))
-    monkeypatch.setattr("driftwarden.secrets.findings.mask_value", lambda _path, value, *_, **__: value)
-    monkeypatch.setattr("driftwarden.secrets.physical_ids._has_secret_name", lambda _: False)
+    monkeypatch.setattr(
+        "driftwarden.secrets.output.findings.mask_value", lambda _path, value, *_, **__: value
+    )
+    monkeypatch.setattr("driftwarden.secrets.output.physical_ids._has_secret_name", lambda _: False)
     counts = count_occurrences(collect_outputs(planted), PLACEMENTS.values())
     assert {name for name, value in PLACEMENTS.items() if not counts[value]} == set()
 

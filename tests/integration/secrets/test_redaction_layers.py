@@ -23,7 +23,7 @@ from tests.support.leaks.pattern_canaries import CANARY_MARKER
 Check = Callable[[Mapping[str, str]], None]
 
 SCAN_SITE = "driftwarden/scan/stack.py:"
-FINDING_SITE = "secrets/findings.py:"
+FINDING_SITE = "secrets/output/findings.py:"
 LEAKY_REASON = f"because password={make_canary('reason')}"
 
 
@@ -141,7 +141,7 @@ CHANNELS = {
     "cli-read": OutputChannel(
         Invocation(lambda harness: {"read": harness.run_cli("explain", STACK, "Spelled0", "--json")}),
         ("cli/output/console.py:ConsoleOutput.print_json",),
-        ("secrets/findings.py:_redact_value",),
+        ("secrets/output/findings.py:_redact_value",),
     ),
     "stored-report": OutputChannel(invoke_scanner("s3 "), (FINDING_SITE, REPORT_SITE)),
     "alert-email": OutputChannel(

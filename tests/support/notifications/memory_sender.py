@@ -13,7 +13,7 @@ from driftwarden.findings.storage.store import StoredRecord, load_history, locat
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
 from driftwarden.reports.storage.keys import build_history_key
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 R = TypeVar("R", bound=FactRecord)
 

@@ -10,7 +10,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, ResourceResult, StackReport, Suppression, SuppressionKind
 from driftwarden.core.model import Outcome, ResourceState, StackRef
 from driftwarden.secrets import Redactor, ResolvedBaseline
-from driftwarden.secrets.findings import build_finding
+from driftwarden.secrets.output.findings import build_finding
 
 REF = StackRef("Shop", "us-east-1")
 _CLASSIFIER = StackClassifier({})

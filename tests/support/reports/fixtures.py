@@ -25,7 +25,7 @@ from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.event_history import EventHistory
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from runtime import function
 from scan_stack.comparison import Comparison
 from tests.support.findings.timelines import Factory, ScanTimeline

@@ -10,8 +10,8 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import NotComparedCause, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.secrets import OfflineResolver, Redactor, ResolvedBaseline, build_finding
-from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
-from driftwarden.secrets.required_reads import get_record_tokens
+from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
+from driftwarden.secrets.resolve.required_reads import get_record_tokens
 
 
 @dataclasses.dataclass

@@ -14,7 +14,7 @@ from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.reads import Call
 from driftwarden.scan.read.calls import wrap_client_error
-from driftwarden.secrets.fetch import SecretSource, _describe_error
+from driftwarden.secrets.resolve.fetch import SecretSource, _describe_error
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 
 DENIED = "User: arn:aws:sts::111122223333:assumed-role/scan/x is not authorized to perform:"

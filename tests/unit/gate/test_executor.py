@@ -23,7 +23,7 @@ from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.gate.builders import (
     STATE,
     make_change,

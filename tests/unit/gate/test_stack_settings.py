@@ -11,7 +11,7 @@ from driftwarden.core.errors import GateError
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.gate.iam.permission_check import RevertGrants
 from driftwarden.gate.stack_settings import RevertibleStack
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.gate.builders import make_plan
 from tests.support.tables import table
 

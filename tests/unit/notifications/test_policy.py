@@ -29,7 +29,7 @@ from driftwarden.notifications.situation import DAY, WEEK, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.findings.timelines import HOUR, START, make_clean, make_critical, make_drifted, make_unread
 from tests.support.notifications.alerts import assume_ends
 from tests.support.reports.builders import ScannedResource, make_report

@@ -15,7 +15,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, Severity, SeverityLevel
 from driftwarden.findings.storage import store as history_store
 from driftwarden.reports.storage.keys import build_html_key
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.notifications.alerts import format_email
 from tests.support.reports.builders import ScannedResource
 from tests.support.scan.cloudtrail_records import build_record, build_role_session

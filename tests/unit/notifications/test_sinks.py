@@ -13,7 +13,7 @@ import pytest
 
 from driftwarden.notifications.sinks import eventbridge
 from driftwarden.notifications.sinks.security_hub import SecurityHubSink
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.findings.timelines import make_clean, make_critical, make_drifted, make_unread
 from tests.support.notifications.sinks import SinkHarness
 from tests.support.reports.builders import as_ignored

@@ -16,7 +16,7 @@ from driftwarden.core.errors import StateError, StateNotFound
 from driftwarden.core.findings import Gap, GapCause
 from driftwarden.core.model import NotComparedCause, Outcome, StackRef, StateOrigin
 from driftwarden.reports.document import ScanReport
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from scripts.generate.json_schemas import render_schema
 from tests.support.reports.builders import ScannedResource, as_ignored, as_undeclared
 

@@ -18,7 +18,7 @@ from driftwarden.core.model import (
     StackState,
 )
 from driftwarden.secrets import ResolvedBaseline, build_finding, resolve_baseline
-from driftwarden.secrets.fetch import Resolution
+from driftwarden.secrets.resolve.fetch import Resolution
 from tests.support.secrets.builders import FakeResolver, build_record, build_state
 
 

@@ -15,7 +15,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Path, ResourceState
 from driftwarden.secrets import ResolvedBaseline
-from driftwarden.secrets.fetch import Resolution, UnresolvedReference
+from driftwarden.secrets.resolve.fetch import Resolution, UnresolvedReference
 from tests.support.secrets.builders import build_findings
 
 CURRENT = ("canary-current-one-4f1", 'canary "current" two/4f2', "canary-current-three-4f3")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.secrets.entropy import is_opaque
+from driftwarden.secrets.text.entropy import is_opaque
 
 
 @pytest.mark.parametrize(

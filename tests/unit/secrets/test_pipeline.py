@@ -10,7 +10,7 @@ import pytest
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.model import ABSENT, NotComparedCause, Path, ResourceState
 from driftwarden.secrets import ResolvedBaseline
-from driftwarden.secrets.fetch import UnresolvedReference
+from driftwarden.secrets.resolve.fetch import UnresolvedReference
 from tests.support.secrets.builders import build_findings
 
 PW = "{{resolve:secretsmanager:pw}}"

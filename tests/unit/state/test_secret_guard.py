@@ -13,7 +13,7 @@ import pytest
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ResourceState, StackRef
 from driftwarden.secrets import Redactor
-from driftwarden.secrets.state_policy import find_secret_paths
+from driftwarden.secrets.output.state_policy import find_secret_paths
 from driftwarden.state import LockOperation, StateStore, store
 from tests.support.state.bucket import Put
 

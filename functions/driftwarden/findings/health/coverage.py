@@ -29,7 +29,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.reports.document import Notice
 from driftwarden.resources.registry import find_parent_type, select_reader
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.version import __version__
 
 _MAX_NAMED_PATHS: Final = 5

@@ -8,7 +8,7 @@ from typing import Any
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 
 def identify_value(finding: Finding) -> str:

@@ -8,7 +8,7 @@ from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.model.history import FindingHistory, RetainedResource
 from driftwarden.findings.tracking.evidence import ScanEvidence, ScanInputs
-from driftwarden.secrets.physical_ids import mask_physical_id
+from driftwarden.secrets.output.physical_ids import mask_physical_id
 
 _RETENTION: Final = timedelta(days=7)
 """How long a history lists a resource that has left, so that the fleet's next run finds it."""

@@ -25,7 +25,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.reports.document import Notice
 from driftwarden.secrets import MASK
-from driftwarden.secrets.credentials import mask_credentials
+from driftwarden.secrets.by_form.credentials import mask_credentials
 
 IGNORE_EFFECT: Final = "ignore changes"
 _HASH_LENGTH: Final = 32

@@ -31,7 +31,7 @@ from driftwarden.core.unknown_values import has_unknown
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingEnd, TrackedFinding
 from driftwarden.findings.tracking.handover import Handover
 from driftwarden.reports.document import ScanReport
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -19,7 +19,7 @@ from driftwarden.findings.model.value_hashes import has_redacted_value, hash_sho
 from driftwarden.findings.tracking.handover import close_continued
 from driftwarden.findings.tracking.revisions import restate_value
 from driftwarden.reports.document import ScanReport
-from driftwarden.secrets.references import MASK
+from driftwarden.secrets.text.references import MASK
 
 
 def move_findings(history: FindingHistory, document: ScanReport) -> FindingHistory:

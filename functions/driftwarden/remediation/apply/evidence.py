@@ -18,7 +18,7 @@ from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.reports.display import format_suppression
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 
 def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None) -> Answer:

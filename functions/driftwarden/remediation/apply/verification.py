@@ -22,7 +22,7 @@ from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.remediation.write.scope import find_side_effects, list_written_paths
 from driftwarden.secrets import ResolvedBaseline, build_finding
-from driftwarden.secrets.resolve_baseline import unwrap_secrets
+from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 
 class WriteCheck(NamedTuple):

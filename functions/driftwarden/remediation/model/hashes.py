@@ -18,7 +18,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
 from driftwarden.secrets import ResolvedBaseline, mask_value
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 
 def compute_hash(value: Any) -> str:

@@ -19,7 +19,7 @@ from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.remediation.model.hashes import compute_hash
 from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedChange, PlannedRemoval
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 
 class RefusalKind(StrEnum):

@@ -36,7 +36,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import ResolvedBaseline
-from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.by_path.mask import get_nested_value
 
 _SERVICE_SID_PREFIXES: Final = ("AWSLogDelivery", "AWSCloudTrail", "AWSConfigBucket", "AWSConsole-")
 """Sid prefixes of the statements that log delivery, CloudTrail, Config and the console add to policies.

@@ -45,8 +45,8 @@ from driftwarden.remediation.write.dependents import Dependent, list_known_chang
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK
-from driftwarden.secrets.findings import strip_fingerprints
-from driftwarden.secrets.physical_ids import mask_physical_id
+from driftwarden.secrets.output.findings import strip_fingerprints
+from driftwarden.secrets.output.physical_ids import mask_physical_id
 
 _Item = TypeVar("_Item", bound=PlanItem)
 

@@ -48,7 +48,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails
-from driftwarden.secrets.physical_ids import mask_physical_id
+from driftwarden.secrets.output.physical_ids import mask_physical_id
 
 log = logging.getLogger(__name__)
 

@@ -43,7 +43,7 @@ from driftwarden.remediation.write.scope import is_removal
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import ResolvedBaseline
-from driftwarden.secrets.physical_ids import mask_physical_id
+from driftwarden.secrets.output.physical_ids import mask_physical_id
 
 log = logging.getLogger(__name__)
 

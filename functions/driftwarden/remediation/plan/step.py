@@ -40,7 +40,7 @@ from driftwarden.remediation.write.dry_run import Blocker, DryRunner, exclude_pr
 from driftwarden.remediation.write.scope import list_written_paths
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import MASK, ResolvedBaseline
-from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.by_path.mask import get_nested_value
 
 _REFUSAL_PRIORITY: Final = (RefusalKind.UPDATE_NOT_SUPPORTED, RefusalKind.REFUSED, RefusalKind.UNRESOLVABLE)
 _ACCEPTANCES_WARNING: Final = (

@@ -18,7 +18,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.remediation.write.update import is_unset
 from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.secrets.aliases import get_ignoring_case
+from driftwarden.secrets.by_path.aliases import get_ignoring_case
 
 
 def is_allowed_value(prop: PropertyContext, live: Any, value: Any, declared: Sequence[Any]) -> bool:

@@ -26,7 +26,7 @@ from driftwarden.remediation.safeguards.snapshot_limits import is_allowed_value,
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import resolve_baseline
-from driftwarden.secrets.aliases import get_aliases
+from driftwarden.secrets.by_path.aliases import get_aliases
 
 SNAPSHOT_LABEL: Final = "the expected value comes from the scanner's snapshot, not from the template"
 

@@ -27,8 +27,8 @@ from driftwarden.remediation.write.element_matching import replace_masks_with_un
 from driftwarden.remediation.write.scope import limit_to_paths
 from driftwarden.remediation.write.value_merge import MergeNotes, ValueMerger
 from driftwarden.secrets import ResolvedBaseline
-from driftwarden.secrets.placeholders import Placeholder, find_new_placeholder
-from driftwarden.secrets.resolve_baseline import unwrap_secrets
+from driftwarden.secrets.by_path.placeholders import Placeholder, find_new_placeholder
+from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 
 @dataclass(slots=True, kw_only=True)

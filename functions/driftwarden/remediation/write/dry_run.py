@@ -21,7 +21,7 @@ from driftwarden.resources.spec.responses import NotAddressableError, ResourceDe
 from driftwarden.scan.read.prefetch_cache import PrefetchCache
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import ResolvedBaseline, redact_request_values
-from driftwarden.secrets.resolve_baseline import unwrap_secrets
+from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 AccessCheck: TypeAlias = Callable[[UpdateContext, Callable[[str], str]], str]
 """Given a finished dry run and a redactor, returns why IAM will deny it, or "". It can add warnings."""

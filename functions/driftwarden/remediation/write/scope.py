@@ -30,7 +30,7 @@ from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, is_within, overlaps
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.secrets.resolve_baseline import unwrap_secrets
+from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 
 def is_removal(difference: Difference, record: ResourceState) -> bool:

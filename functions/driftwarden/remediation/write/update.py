@@ -27,7 +27,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, Write
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import refresh_main_response
-from driftwarden.secrets.placeholders import find_new_placeholder, find_request_placeholder
+from driftwarden.secrets.by_path.placeholders import find_new_placeholder, find_request_placeholder
 
 
 class UpdateContext:

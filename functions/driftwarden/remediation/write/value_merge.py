@@ -26,7 +26,7 @@ from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.tags import is_aws_managed_tag
 from driftwarden.secrets import MASK, ResolvedBaseline, mask_value
-from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.by_path.mask import get_nested_value
 
 
 @dataclass(frozen=True, slots=True)

@@ -38,7 +38,7 @@ from driftwarden.core.unknown_values import has_masked
 from driftwarden.scan.resource.additions import get_definition
 from driftwarden.scan.resource.policy_copies import NO_TARGET
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 
 class AcceptanceMatcher:

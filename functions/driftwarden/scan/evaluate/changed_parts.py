@@ -19,7 +19,7 @@ from driftwarden.core.formatting.paths import matches_segment
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
 from driftwarden.secrets import MASK
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 
 @dataclass(frozen=True, slots=True)

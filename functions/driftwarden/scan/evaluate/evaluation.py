@@ -58,10 +58,10 @@ from driftwarden.scan.resource.result import ResourceScanResult, describe_intern
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.unsettled import UNSETTLED_REASON, find_unsettled
 from driftwarden.scan.snapshots.acceptances import list_acceptances
-from driftwarden.secrets.findings import exposes_credential
-from driftwarden.secrets.mask import get_nested_value
-from driftwarden.secrets.physical_ids import list_secret_ids, mask_physical_id
-from driftwarden.secrets.references import MASK
+from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.output.findings import exposes_credential
+from driftwarden.secrets.output.physical_ids import list_secret_ids, mask_physical_id
+from driftwarden.secrets.text.references import MASK
 
 _NOT_SELECTED = Suppression(kind=SuppressionKind.NOT_SELECTED, reason=NOT_SELECTED)
 _PLAINTEXT_CREDENTIAL = Severity(

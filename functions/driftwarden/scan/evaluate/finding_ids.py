@@ -23,8 +23,8 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, StackId
 from driftwarden.reports.display import format_location
-from driftwarden.secrets.findings import strip_fingerprints
-from driftwarden.secrets.references import MASK
+from driftwarden.secrets.output.findings import strip_fingerprints
+from driftwarden.secrets.text.references import MASK
 
 
 def assign_ids(stack: StackId, findings: Sequence[Finding]) -> Iterator[Finding]:

@@ -32,7 +32,7 @@ from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_pa
 from driftwarden.scan.evaluate.rule_log import RuleLog
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import MASK
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 
 @dataclass(frozen=True)

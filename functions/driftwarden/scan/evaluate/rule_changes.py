@@ -28,7 +28,7 @@ from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.keys import build_rule_record_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.evaluate.rule_checks import rate_rule
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.control import ControlStore
 
 _MAX_TEXT_LENGTH: Final = 1_200

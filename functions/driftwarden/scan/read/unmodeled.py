@@ -23,7 +23,7 @@ from driftwarden.core.property_paths import iter_fields
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.reads import Call
 from driftwarden.scan.read.context import ReadContext
-from driftwarden.secrets.aliases import get_property_context
+from driftwarden.secrets.by_path.aliases import get_property_context
 
 
 def mark_unmodeled_fields(context: ReadContext, live: Mapping[str, Any]) -> dict[str, Any]:

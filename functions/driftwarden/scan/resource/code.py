@@ -36,7 +36,7 @@ from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, match
 from driftwarden.scan.read.definitions import is_missing_object
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner, get_deploy_time
-from driftwarden.secrets.declaration_hashes import hash_declaration
+from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
 CODE_HASH: Final = "CodeSha256"
 _SKIPPED_REASON: Final = (

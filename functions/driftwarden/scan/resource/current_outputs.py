@@ -31,7 +31,7 @@ from driftwarden.core.property_paths import (
     replace_value,
 )
 from driftwarden.secrets import ResolvedBaseline
-from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.by_path.mask import get_nested_value
 
 UNCERTAIN_LOCATION: Final = (
     "it is located through an output of a stack that was updated since, and no matching resource is there; "

@@ -25,8 +25,8 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.expansion import Expansion, parse_s3_location
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.secrets import MASK
-from driftwarden.secrets.mask import get_nested_value
-from driftwarden.secrets.placeholders import REFERENCE_PREFIX
+from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
 
 Downloader: TypeAlias = Callable[[Mapping[str, str]], str]
 """Returns the deployed text of an S3 location. Raises ValueUnavailable."""

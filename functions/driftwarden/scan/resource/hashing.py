@@ -22,9 +22,9 @@ from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.secrets import ResolvedBaseline, mask_value
-from driftwarden.secrets.declaration_hashes import hash_value
-from driftwarden.secrets.findings import mask_path, strip_fingerprints
-from driftwarden.secrets.references import MASK
+from driftwarden.secrets.output.declaration_hashes import hash_value
+from driftwarden.secrets.output.findings import mask_path, strip_fingerprints
+from driftwarden.secrets.text.references import MASK
 
 SecretHasher: TypeAlias = Callable[[bytes], str | None]
 """Hashes a secret value. Returns None if no key is available."""

@@ -22,7 +22,7 @@ from driftwarden.scan.resource.additions import Addition, ScannedChildren
 from driftwarden.scan.resource.hashing import is_hashed, to_display_value
 from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.secrets import ResolvedBaseline, build_finding
-from driftwarden.secrets.findings import mask_path
+from driftwarden.secrets.output.findings import mask_path
 
 log = logging.getLogger(__name__)
 

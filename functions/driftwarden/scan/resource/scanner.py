@@ -66,8 +66,8 @@ from driftwarden.scan.resource.schedules import find_added_schedules
 from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
 from driftwarden.secrets import ReferenceResolver, ResolvedBaseline, register_live_secrets, resolve_baseline
-from driftwarden.secrets.moved import mask_moved_secrets
-from driftwarden.secrets.required_reads import NOT_READ_YET
+from driftwarden.secrets.output.moved import mask_moved_secrets
+from driftwarden.secrets.resolve.required_reads import NOT_READ_YET
 
 
 class _Comparison(NamedTuple):

@@ -25,9 +25,9 @@ from driftwarden.scan.resource.jobs import scan_resources
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import LiveResolver
-from driftwarden.secrets.collect import collect_recorded_credentials
-from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
-from driftwarden.secrets.references import may_contain_secrets
+from driftwarden.secrets.output.collect import collect_recorded_credentials
+from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
+from driftwarden.secrets.text.references import may_contain_secrets
 
 log = logging.getLogger(__name__)
 

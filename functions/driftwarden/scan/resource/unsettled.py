@@ -15,7 +15,7 @@ from driftwarden.core.findings import Gap
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets.aliases import get_aliases
+from driftwarden.secrets.by_path.aliases import get_aliases
 
 UNSETTLED_REASON: Final = "a failed deploy may have changed it"
 _ADVICE: Final = "deploy again, or run `driftwarden drift` with --accept or --revert"

@@ -20,7 +20,7 @@ from driftwarden.core.property_paths import get_value, map_leaves, overlaps, rep
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.document import DeploymentSnapshot
-from driftwarden.secrets.references import MASK, iter_tokens
+from driftwarden.secrets.text.references import MASK, iter_tokens
 
 
 def restore_absorbed(

@@ -20,7 +20,7 @@ from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, lis
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets.declaration_hashes import hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_value
 
 _CHILD_PATH: Final = ("Child",)
 """A placeholder for the check for secrets, because an attached value has no property path."""

@@ -31,8 +31,8 @@ from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, DeployStamp, ResourceSnapshot
 from driftwarden.scan.snapshots.template_change import count_declared_fields
 from driftwarden.scan.snapshots.undeclared_values import drop_declared
-from driftwarden.secrets.aliases import get_aliases
-from driftwarden.secrets.declaration_hashes import hash_declaration, hash_value, mask_declaration
+from driftwarden.secrets.by_path.aliases import get_aliases
+from driftwarden.secrets.output.declaration_hashes import hash_declaration, hash_value, mask_declaration
 
 
 def build_stamp(record: ResourceState, origin: StateOrigin) -> DeployStamp:

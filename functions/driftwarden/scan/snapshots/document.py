@@ -12,7 +12,7 @@ from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.secrets.hashes import HASH_PATTERN
+from driftwarden.secrets.by_value.hashes import HASH_PATTERN
 
 MAX_SECRET_HASHES: Final = 500
 

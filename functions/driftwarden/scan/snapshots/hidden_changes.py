@@ -33,8 +33,8 @@ from driftwarden.scan.snapshots.hidden_values import (
     is_removed,
 )
 from driftwarden.secrets import OfflineResolver, ResolvedBaseline, resolve_baseline
-from driftwarden.secrets.declaration_hashes import hash_value
-from driftwarden.secrets.required_reads import get_record_tokens
+from driftwarden.secrets.output.declaration_hashes import hash_value
+from driftwarden.secrets.resolve.required_reads import get_record_tokens
 
 
 @dataclass(frozen=True)

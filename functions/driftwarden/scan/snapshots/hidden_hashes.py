@@ -26,7 +26,7 @@ from driftwarden.scan.snapshots.document import UnresolvedSnapshot
 from driftwarden.scan.snapshots.hidden_values import HiddenValue
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.secrets import MASK
-from driftwarden.secrets.declaration_hashes import hash_declaration
+from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
 
 @dataclass(frozen=True, kw_only=True)

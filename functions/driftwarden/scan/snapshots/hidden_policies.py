@@ -35,7 +35,7 @@ from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.document import ForeignPolicySnapshot
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
-from driftwarden.secrets.declaration_hashes import hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_value
 
 _DEPLOYING: Final = "deploying"
 _REASON: Final = "its secret or unknown parts were compared only with an earlier read"

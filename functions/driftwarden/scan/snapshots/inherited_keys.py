@@ -17,7 +17,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
 from driftwarden.scan.snapshots.document import InheritedKey, ResourceSnapshot, StackSnapshot
 from driftwarden.scan.snapshots.secret_hashes import SecretHashes
-from driftwarden.secrets.declaration_hashes import hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_value
 
 
 def inherit_key(

@@ -41,7 +41,7 @@ from driftwarden.scan.snapshots.document import (
 from driftwarden.scan.snapshots.failed_stacks import get_last_deployed
 from driftwarden.scan.snapshots.inherited_keys import inherit_key, list_used_keys
 from driftwarden.scan.snapshots.move_index import RENEWAL_INTERVAL, MoveIndex
-from driftwarden.secrets.declaration_hashes import hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_value
 
 log = logging.getLogger(__name__)
 

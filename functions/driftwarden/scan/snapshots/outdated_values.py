@@ -25,8 +25,8 @@ from driftwarden.scan.snapshots.correct_values import (
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.scan.snapshots.document import ResourceSnapshot
 from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, find_origin
-from driftwarden.secrets.declaration_hashes import hash_declaration
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
 _REASON: Final = "a deploy is running, and the last scan before it found this value correct"
 

@@ -35,7 +35,7 @@ from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.outdated_values import has_correct_hash, was_correct
 from driftwarden.scan.snapshots.template_change import TemplateChange
 from driftwarden.scan.snapshots.undeclared_values import is_outside_capture, read_undeclared_values
-from driftwarden.secrets.declaration_hashes import hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_value
 
 
 def is_stabilizing(result: ResourceScanResult, scanner: ResourceScanner) -> bool:

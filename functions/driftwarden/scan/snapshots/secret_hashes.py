@@ -24,11 +24,11 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import list_relatives
 from driftwarden.scan.snapshots.document import MAX_SECRET_HASHES, StackSnapshot, parse_snapshot
 from driftwarden.secrets import MASK
-from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
-from driftwarden.secrets.findings import MASKED_VALUE
-from driftwarden.secrets.hashes import HashMatcher, get_secret_length, hash_secret
-from driftwarden.secrets.parts import split_secret
-from driftwarden.secrets.references import may_contain_secrets
+from driftwarden.secrets.by_value.hashes import HashMatcher, get_secret_length, hash_secret
+from driftwarden.secrets.by_value.parts import split_secret
+from driftwarden.secrets.output.findings import MASKED_VALUE
+from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
+from driftwarden.secrets.text.references import may_contain_secrets
 
 log = logging.getLogger(__name__)
 

@@ -24,8 +24,8 @@ from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import CREATION_MARKER
 from driftwarden.scan.snapshots.document import DeploymentSnapshot
-from driftwarden.secrets.aliases import get_aliases
-from driftwarden.secrets.declaration_hashes import hash_value
+from driftwarden.secrets.by_path.aliases import get_aliases
+from driftwarden.secrets.output.declaration_hashes import hash_value
 
 
 class TemplateChange:

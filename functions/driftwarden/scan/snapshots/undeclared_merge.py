@@ -28,7 +28,7 @@ from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
 from driftwarden.scan.snapshots.undeclared_values import is_externally_managed, is_object_list
-from driftwarden.secrets.aliases import get_ignoring_case
+from driftwarden.secrets.by_path.aliases import get_ignoring_case
 
 
 class _Element(NamedTuple):

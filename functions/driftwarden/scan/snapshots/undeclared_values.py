@@ -22,7 +22,7 @@ from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
+from driftwarden.secrets.by_path.aliases import get_aliases, get_ignoring_case
 
 
 def read_undeclared_values(result: ResourceScanResult, record: ResourceState) -> dict[str, Any]:

@@ -26,8 +26,8 @@ from driftwarden.scan.snapshots.document import (
 from driftwarden.scan.snapshots.origin import Origin
 from driftwarden.scan.snapshots.template_change import count_declared_fields
 from driftwarden.scan.snapshots.undeclared_values import is_outside_capture
-from driftwarden.secrets.declaration_hashes import hash_value
-from driftwarden.secrets.references import MASK
+from driftwarden.secrets.output.declaration_hashes import hash_value
+from driftwarden.secrets.text.references import MASK
 
 
 def complete_stamp(

@@ -18,7 +18,7 @@ from driftwarden.core.errors import StateError
 from driftwarden.core.model import FailedOperation, RecordedVersion, ResourceState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
-from driftwarden.secrets.declaration_hashes import hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_value
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.contents import StackContents
 from driftwarden.state.cloudformation.description import StackDescription, is_stable_status

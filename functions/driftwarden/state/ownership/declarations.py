@@ -22,9 +22,9 @@ from driftwarden.core.model import ForeignResource, Properties, ResourceState, S
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE, get_lookup_type
 from driftwarden.secrets import MASK, Redactor
-from driftwarden.secrets.collect import register_recorded_secrets
-from driftwarden.secrets.credentials import mask_credentials
-from driftwarden.secrets.physical_ids import mask_physical_id
+from driftwarden.secrets.by_form.credentials import mask_credentials
+from driftwarden.secrets.output.collect import register_recorded_secrets
+from driftwarden.secrets.output.physical_ids import mask_physical_id
 
 ResourceRow: TypeAlias = tuple[
     str,  # The logical id.

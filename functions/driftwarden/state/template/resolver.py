@@ -20,8 +20,8 @@ from driftwarden.core.model import RETAIN_POLICIES, ResourceState, UnknownValue
 from driftwarden.core.property_paths import get_value, iter_strings
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.resources.spec.identity import LiveAttribute
-from driftwarden.secrets.physical_ids import is_name_path
-from driftwarden.secrets.references import MASK
+from driftwarden.secrets.output.physical_ids import is_name_path
+from driftwarden.secrets.text.references import MASK
 from driftwarden.state.template.evaluator import REF_ATTRIBUTE, Evaluator
 from driftwarden.state.template.identifiers import ResourceIdentity
 from driftwarden.state.template.inputs import ALL_PARAMETERS, NO_CONSUMER, Lookups, StackInputs

@@ -15,8 +15,8 @@ from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, Path, UnknownValue
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import UNKNOWN_PATTERN, UNKNOWN_PREFIX, format_unknown, has_unknown
-from driftwarden.secrets.placeholders import REFERENCE_PREFIX
-from driftwarden.secrets.references import MASK
+from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
+from driftwarden.secrets.text.references import MASK
 from driftwarden.state.template.functions import to_text
 
 SECRET: Final = format_unknown("NoEcho value")

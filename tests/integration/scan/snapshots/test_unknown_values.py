@@ -26,7 +26,7 @@ from driftwarden.reports.formats import FORMATS
 from driftwarden.reports.formats.cdkd import build_stack_object
 from driftwarden.reports.text import format_report
 from driftwarden.secrets import MASK, Redactor
-from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.by_path.mask import get_nested_value
 from scan_stack.comparison import Comparison, build_report
 from scan_stack.context import ScanContext
 from tests.support.handlers.scanner import ScannerHarness

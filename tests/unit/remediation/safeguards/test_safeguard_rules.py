@@ -21,7 +21,7 @@ from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.secrets.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from tests.support.reverts.stubs import Requests
 from tests.support.scanners import make_record, make_scanner, rescan_offline
 from tests.support.tables import table

@@ -20,7 +20,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.remediation.write.desired import DesiredProperties, build_desired
 from driftwarden.secrets import OfflineResolver, resolve_baseline
-from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
+from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
 
 REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"
 RESOLVED = "hunter22"

@@ -28,7 +28,7 @@ from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.secrets.placeholders import iter_placeholders
+from driftwarden.secrets.by_path.placeholders import iter_placeholders
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
 
 REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"

@@ -16,8 +16,8 @@ from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import OfflineResolver
-from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
-from driftwarden.secrets.required_reads import get_record_tokens
+from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
+from driftwarden.secrets.resolve.required_reads import get_record_tokens
 from tests.support.resources.responses import REGION, StubResponses
 
 TOKEN = "{{resolve:ssm:/shop/api}}"

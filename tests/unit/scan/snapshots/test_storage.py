@@ -23,7 +23,7 @@ from driftwarden.scan.snapshots.hash_key import HashKey
 from driftwarden.scan.snapshots.reader import SnapshotReader
 from driftwarden.scan.snapshots.secret_hashes import SecretHashes
 from driftwarden.scan.snapshots.store import SnapshotStore
-from driftwarden.secrets.hashes import hash_secret
+from driftwarden.secrets.by_value.hashes import hash_secret
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reports.memory_bucket import MemoryBucket
 from tests.support.scan.snapshots import REFERENCE, SHOP, TIMEOUT, Scan, build_finding, build_record

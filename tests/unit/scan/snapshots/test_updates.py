@@ -41,7 +41,7 @@ from driftwarden.scan.snapshots.updates import (
     record_origins,
     update_read_formats,
 )
-from driftwarden.secrets.declaration_hashes import hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_value
 from tests.support.scan.snapshots import BY_RULE, MONDAY, NOW, REFERENCE, TIMEOUT, TUESDAY, Scan, build_record
 
 ORIGIN = StateOrigin(etag="1")

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from driftwarden.core.errors import ResourceMissing, ValueUnavailable
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.secrets.placeholders import find_request_placeholder
+from driftwarden.secrets.by_path.placeholders import find_request_placeholder
 from driftwarden.state.template.inputs import Lookups, StackInputs
 from driftwarden.state.template.parser import TemplateError, parse_template
 from driftwarden.state.template.resolver import TemplateResolver

@@ -43,7 +43,7 @@ from driftwarden.secrets import (
     register_live_secrets,
     resolve_baseline,
 )
-from driftwarden.secrets.collect import register_recorded_secrets
+from driftwarden.secrets.output.collect import register_recorded_secrets
 
 log = logging.getLogger(__name__)
 

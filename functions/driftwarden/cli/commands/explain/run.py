@@ -57,8 +57,8 @@ from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_single_resource
 from driftwarden.secrets import LiveResolver, mask_value, register_live_secrets, resolve_baseline
-from driftwarden.secrets.moved import mask_moved_secrets
-from driftwarden.secrets.physical_ids import mask_physical_id
+from driftwarden.secrets.output.moved import mask_moved_secrets
+from driftwarden.secrets.output.physical_ids import mask_physical_id
 
 _REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket")
 

@@ -32,7 +32,7 @@ from driftwarden.reports.display import format_difference, format_levels
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.latest import load_report_at
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import strip_fingerprints
 
 _COLUMNS: Final = ("severity", "account", "region", "stack", "finding", "author", "change")
 _MAX_ROWS: Final = 50

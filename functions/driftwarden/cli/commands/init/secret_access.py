@@ -11,8 +11,8 @@ from driftwarden.cli.session import CommandSession
 from driftwarden.core.model import StackState
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.secrets import get_required_reads
-from driftwarden.secrets.fetch import SecretSource
-from driftwarden.secrets.references import SECRETS_MANAGER
+from driftwarden.secrets.resolve.fetch import SecretSource
+from driftwarden.secrets.text.references import SECRETS_MANAGER
 
 
 def build_secret_settings(

@@ -50,7 +50,7 @@ from driftwarden.reports.storage.keys import HISTORIES, build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.reports.text import format_report
-from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 _MAX_CONCURRENT_SCANS: Final = 8
 _POLL_SECONDS: Final = 2

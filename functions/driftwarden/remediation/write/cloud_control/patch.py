@@ -26,8 +26,8 @@ from driftwarden.resources.registry import get_declared_properties, get_update_h
 from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler
-from driftwarden.secrets.placeholders import find_new_placeholder
-from driftwarden.secrets.resolve_baseline import unwrap_secrets
+from driftwarden.secrets.by_path.placeholders import find_new_placeholder
+from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -28,7 +28,7 @@ from driftwarden.core.property_paths import get_value, is_within
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler
-from driftwarden.secrets.placeholders import find_new_placeholder
+from driftwarden.secrets.by_path.placeholders import find_new_placeholder
 
 _PASSWORD: Final = re.compile(r"Passwords?$")
 

@@ -33,7 +33,7 @@ from driftwarden.scan.snapshots.open_findings.decision import FindingDecider
 from driftwarden.scan.snapshots.open_findings.evidence import EvidenceBuilder
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, hash_redacted
 from driftwarden.scan.snapshots.open_findings.live_values import check_live_value
-from driftwarden.secrets.declaration_hashes import hash_lasting_child, hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_lasting_child, hash_value
 
 _COPY_REMOVED: Final = FindingEnd(FindingState.RESOLVED, "the policy no longer has this target")
 

@@ -26,7 +26,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deployments import build_stamp
 from driftwarden.scan.snapshots.document import DeployStamp
-from driftwarden.secrets.declaration_hashes import hash_declaration, hash_lasting_child, hash_value
+from driftwarden.secrets.output.declaration_hashes import hash_declaration, hash_lasting_child, hash_value
 from driftwarden.state.acceptances import hash_scope
 
 

@@ -1,0 +1,4 @@
+"""Masks values that are named or formatted like credentials.
+
+Start at `credentials.py`.
+"""

@@ -1,0 +1,4 @@
+"""Masks a known secret in any text.
+
+Start at `redact.py`.
+"""

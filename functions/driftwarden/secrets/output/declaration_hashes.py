@@ -1,0 +1,83 @@
+"""Detect whether a deploy changed the declaration of a value.
+
+A scan stores a short hash of the declared value, with its credentials masked. If a later scan computes
+another hash, the template has changed there.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.compare.rules.elements import get_property, index_elements
+from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.policy_copies import remove_target
+from driftwarden.resources.registry import get_declaration
+from driftwarden.secrets.by_form.credentials import mask_credentials
+from driftwarden.secrets.text.references import MASK
+
+
+def hash_declaration(record: ResourceState, path: Path) -> str:
+    """Return a hash of the part of the template that determines the value at `path`.
+
+    That is the declared value or element, or else what it derives from, such as `Code` for `CodeSha256`.
+
+    Returns:
+        Hexadecimal digits, or "" if the template declares nothing there. The physical id is not included.
+    """
+    if not path:
+        return ""
+    name = str(path[0])
+    spec = get_declaration(record.resource_type)
+    declared = _narrow(record.resource_type, mask_declaration(record, name), remove_target(path))
+    if declared is ABSENT and get_property(record.resource_type, path[:-1]).is_resource_tags:
+        declared = record.stack_tags.get(str(path[-1]), ABSENT)
+    if declared is ABSENT and spec:
+        sources = spec.derived_from.get(name, ())
+        declared = {key: record.properties[key] for key in sources if key in record.properties} or ABSENT
+    if declared is ABSENT:
+        return ""
+    return hash_value(declared)
+
+
+def hash_lasting_child(record: ResourceState, path: Path) -> str:
+    """Return a hash of the id of the child at `path` if that child outlives the resource, or else ""."""
+    spec = get_declaration(record.resource_type)
+    if not (spec and path):
+        return ""
+    children = spec.defined_children.get(str(path[0]))
+    if not (children and children.get_lasting_id):
+        return ""
+    if lasting_id := children.get_lasting_id(record.properties, path):
+        return hash_value([record.resource_type, lasting_id])
+    return ""
+
+
+def mask_declaration(record: ResourceState, name: str) -> Any:
+    """Return a declared property, or ABSENT, without credentials that a hash exposes to guessing."""
+    declared = record.properties.get(name, ABSENT)
+    spec = get_declaration(record.resource_type)
+    # Masking could hide a change to a property from which another derives, such as `Code`, so skip it.
+    if spec and any(name in sources for sources in spec.derived_from.values()):
+        return declared
+    return mask_credentials(declared, (name,), record.resource_type, lambda _: MASK)
+
+
+def hash_value(value: Any) -> str:
+    """Return a short hash of a JSON value that contains no secret."""
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
+
+
+def _narrow(resource_type: str, declared: Any, path: Path) -> Any:
+    """Descend from a top-level value. A JSON string or a list without keys counts as a whole."""
+    for depth in range(1, len(path)):
+        elements = index_elements(get_property(resource_type, path[:depth]), declared)
+        entries = declared
+        if elements is not None:
+            entries = elements
+        if not isinstance(entries, Mapping):
+            break
+        declared = entries.get(str(path[depth]), ABSENT)
+    return declared

@@ -1,0 +1,286 @@
+"""Turn a difference into a finding by masking its secrets. This is the only place that creates findings."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.compare.rules.elements import (
+    get_element_key,
+    get_property,
+    has_pairs,
+    is_list_element,
+    unwrap_pair,
+)
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding, Kind, Suppression
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState, SecretText, Severity, SeverityLevel
+from driftwarden.core.policy_copies import add_target
+from driftwarden.core.property_paths import iter_strings, map_keys, map_leaves, prune
+from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
+from driftwarden.core.unknown_values import contains_unknown, describe_unknown
+from driftwarden.secrets.by_form.credential_positions import is_in_secret_pair
+from driftwarden.secrets.by_form.credentials import SCRIPT_PROPERTIES, mask_credentials
+from driftwarden.secrets.by_path.aliases import map_path_keys
+from driftwarden.secrets.by_path.mask import SecretMask, apply_mask, get_mask_at, get_nested_value
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.text.references import MASK
+
+MASKED_VALUE: Final = mark_redacted(MASK)
+_FINGERPRINT: Final = re.compile(r"(?<=\*\*\*) \(#[0-9a-f]+\)")
+"""The ` (#1f3a)` in `*** (#1f3a)`."""
+_WORD: Final = re.compile(r"""[^\s"'\\,;=&{}\[\]]+""")
+"""Text between spaces, quotes and delimiters. `user=app;port=5432` has four words."""
+_NOT_A_CREDENTIAL: Final = re.compile(
+    r".{,5}"  # A short word, such as false
+    r"|\W+"  # Only symbols
+    r"|(?!A[KS]IA)[A-Z_]+"  # A keyword such as AWS_IAM, but no access key id
+    r"|(?i:enabled|disabled|required|optional)"
+    r"|/[\w./-]+"  # A parameter name, such as /prod/db/password
+)
+"""Flags, keywords and parameter names, which are masked only because of the name of their field."""
+_UNRATED: Final = Severity(level=SeverityLevel.MEDIUM, reason="not rated", rule="")
+_CHILD_PATH: Final = ("Child",)
+"""A neutral path for masking an added child resource.
+
+Under a collection's own name, such as AccessKeys, every value would be taken for a credential.
+"""
+
+
+def build_finding(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> Finding:
+    """Return a difference in the form that is safe to display and store.
+
+    At a secret path, the expected value becomes the recorded reference or mask, and the live value becomes
+    `***`. Credentials recognized by name also become `***`, or `*** (#1)` and `*** (#2)` if one changed.
+    Known secrets in other strings and in the path become `***`, and so do unknown values.
+
+    Args:
+        difference: A result of the comparison.
+        baseline: The resolved baseline that was compared.
+        record: The resource's entry in the state file.
+    """
+    path = _get_masking_path(difference)
+    expected = mask_value(path, difference.expected, baseline, record, is_expected=True)
+    live = mask_value(path, difference.live, baseline, record)
+    if has_pairs(get_property(record.resource_type, path[:-1])):
+        expected = unwrap_pair(expected)
+        live = unwrap_pair(live)
+    if difference.hides_values:
+        expected = _hide(expected)
+        live = _hide(live)
+    expected, live = _number_changed_masks(expected, live)
+
+    severity = difference.severity or _UNRATED
+    return Finding(
+        logical_id=record.logical_id,
+        resource_type=record.resource_type,
+        path=difference.printed_path or mask_path(difference, baseline, record),
+        kind=difference.kind,
+        source=difference.source,
+        expected=_replace_markers(expected),
+        live=_replace_markers(live),
+        severity=baseline.redactor.redact_reason(severity),
+        suppression=_redact_suppression(difference.suppression, baseline.redactor),
+        revertible=difference.revertible and not severity.is_leaked_key,
+        since=difference.since,
+        seen_as_drift=difference.seen_as_drift,
+        awaits_deployment=difference.is_foreign.awaits_deployment,
+        trusted_roles=tuple(map(baseline.redactor.redact_text, difference.trusted_roles)),
+        rule_roles=tuple(map(baseline.redactor.redact_text, difference.rule_roles)),
+        lowered_by=tuple(_mask_unless_shown(account, live) for account in difference.lowered_by),
+        evidence=difference.evidence,
+    )
+
+
+def _mask_unless_shown(text: str, value: Redacted) -> str:
+    """Mask a part of a value if the value's redaction does."""
+    if text in str(value):
+        return text
+    return MASK
+
+
+def _number_changed_masks(expected: Redacted, live: Redacted) -> tuple[Redacted, Redacted]:
+    """Remove the fingerprints, which differ in every scan and would make a credential look changed.
+
+    Where the two sides have different credentials, consecutive numbers tell those apart.
+    """
+    before = _list_fingerprints(expected)
+    after = _list_fingerprints(live)
+    if not (before or after):
+        return expected, live
+    removed = [item for item in before if item not in after]
+    added = [item for item in after if item not in before]
+    numbered = []
+    if removed and added:
+        numbered = removed + added
+    elif expected != live and strip_fingerprints(expected) == strip_fingerprints(live):
+        numbered = before + after  # For example, two credentials were swapped.
+    labels = {item: f" (#{number})" for number, item in enumerate(dict.fromkeys(numbered), 1)}
+
+    def relabel(leaf: Any) -> Any:
+        if isinstance(leaf, str):
+            return _FINGERPRINT.sub(lambda match: labels.get(match[0], ""), leaf)
+        return leaf
+
+    return mark_redacted(map_leaves(expected, relabel)), mark_redacted(map_leaves(live, relabel))
+
+
+def _list_fingerprints(value: Redacted) -> list[str]:
+    return [item for text in iter_strings(value) for item in _FINGERPRINT.findall(text)]
+
+
+def _get_masking_path(difference: Difference) -> Path:
+    if difference.kind is Kind.ADDITION:
+        return _CHILD_PATH
+    return difference.path
+
+
+def _hide(value: Redacted) -> Redacted:
+    """Show only whether a value exists."""
+    if value is ABSENT:
+        return NO_VALUE
+    return MASKED_VALUE
+
+
+def _redact_suppression(suppression: Suppression | None, redactor: Redactor) -> Suppression | None:
+    if suppression is None:
+        return None
+    return redactor.redact_reason(suppression)
+
+
+def _replace_markers(value: Redacted) -> Redacted:
+    """Return plain JSON, or ABSENT for a missing value. Output code knows no other marker."""
+
+    def replace_unknown(leaf: Any) -> Any:
+        if leaf is UNKNOWN:
+            return MASK
+        if isinstance(leaf, str):
+            return describe_unknown(leaf)
+        return leaf
+
+    present = prune(value, lambda item: item is not ABSENT)
+    return mark_redacted(map_leaves(present, replace_unknown))
+
+
+def mask_path(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> RedactedPath:
+    """Return a difference's path without secrets. An element's key shows no more than the masked element."""
+    path = difference.path
+    is_removed = difference.live is ABSENT
+    prop = get_property(record.resource_type, path[:-1])
+    element = difference.expected if is_removed else difference.live
+    if is_list_element(prop, element):
+        masked = mask_value(path, element, baseline, record, is_expected=is_removed)
+        key = get_element_key(prop, masked)
+        if key != get_element_key(prop, element):
+            path = (*path[:-1], strip_fingerprints(key or MASK))
+    path = add_target(path, difference.target)
+    path = map_path_keys(path, lambda name: baseline.reference_by_secret_key.get(name, name))
+    return baseline.redactor.redact_path(path)
+
+
+def mask_value(
+    path: Path, value: Any, baseline: ResolvedBaseline, record: ResourceState, *, is_expected: bool = False
+) -> Redacted:
+    """Return one value with its secrets masked, as `build_finding` does.
+
+    Args:
+        path: The value's unmasked path, which may end with an element's key.
+        value: The value, or ABSENT.
+        baseline: The resolved baseline that was compared.
+        record: The resource's entry in the state file.
+        is_expected: Whether the value comes from the baseline, so that its references may be shown.
+    """
+    if is_list_element(get_property(record.resource_type, path[:-1]), value):
+        masked = mask_value(path[:-1], [value], baseline, record, is_expected=is_expected)
+        if not isinstance(masked, list):
+            return MASKED_VALUE
+        return mark_redacted(masked[0])
+    mask = get_mask_at(baseline.mask, path)
+    if is_expected:
+        masked = _mask_expected(path, value, baseline, mask)
+    else:
+        masked = apply_mask(value, mask)
+    return _redact_value(masked, path, baseline, record)
+
+
+def exposes_credential(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> bool:
+    """Return whether redaction hides a word of the live value that the expected value does not have.
+
+    Such a word is probably a credential that someone added in plaintext, as in a new `DB_PASSWORD` variable.
+    If the difference holds hashes, the values in `difference.unhashed` are checked instead.
+    """
+    path = _get_masking_path(difference)
+    if difference.unhashed and contains_unknown(difference.unhashed.expected):
+        # Any value at a NoEcho path is a known secret, so only its name and form can show a credential.
+        baseline = replace(baseline, redactor=Redactor())
+    difference = difference.unhashed or difference
+    if (record.resource_type, *path) in SCRIPT_PROPERTIES:
+        path = _CHILD_PATH  # A script is always masked, so only its content can show a credential.
+    redacted = _redact_value(difference.live, path, baseline, record)
+
+    whole = difference.parent or difference
+    hidden_words = _collect_words(difference.live) - _collect_words(redacted)
+    new_words = hidden_words - _collect_words(whole.expected)
+    return not all(map(_NOT_A_CREDENTIAL.fullmatch, new_words))
+
+
+def _collect_words(value: Any) -> set[str]:
+    return {word for text in iter_strings(value) for word in _WORD.findall(text)}
+
+
+def strip_fingerprints(value: Any) -> Any:
+    """Return a redacted value without the fingerprints or numbers of its masks."""
+
+    def strip(leaf: Any) -> Any:
+        if isinstance(leaf, str):
+            return _FINGERPRINT.sub("", leaf)
+        return leaf
+
+    return map_leaves(value, strip)
+
+
+def _mask_expected(path: Path, value: Any, baseline: ResolvedBaseline, mask: SecretMask | None) -> Any:
+    """Return an expected value with references, such as `{{resolve:...}}`, in place of its secrets.
+
+    The baseline has a display form of its own values. Any other value, such as a part of a list, is
+    converted.
+    """
+    if baseline.mask is None or value is ABSENT:
+        return value
+    if get_nested_value(baseline.values, path) == value:
+        return get_nested_value(baseline.display_values, path)
+    return apply_mask(
+        _restore_references(value, baseline), mask, frozenset(baseline.reference_by_secret.values())
+    )
+
+
+def _restore_references(value: Any, baseline: ResolvedBaseline) -> Any:
+    """Replace resolved secrets with their recorded references, and UNKNOWN with the mask."""
+
+    def restore(leaf: Any) -> Any:
+        if isinstance(leaf, SecretText):
+            return baseline.reference_by_secret.get(leaf, MASK)
+        if leaf is UNKNOWN:
+            return MASK
+        return leaf
+
+    return map_leaves(value, restore)
+
+
+def _redact_value(value: Any, path: Path, baseline: ResolvedBaseline, record: ResourceState) -> Redacted:
+    """Mask credentials by their name and format, and then the known secrets."""
+
+    def format_mask(credential: Any) -> str:
+        return f"{MASK} (#{baseline.redactor.fingerprint(credential)})"
+
+    parent = get_nested_value(baseline.display_values, path[:-1])
+    siblings = get_nested_value(baseline.display_values, path[:-2])
+    if is_in_secret_pair(path, parent, siblings):
+        # The pair's name is outside `value`, so mask it as if it stood under a credential's name.
+        value = mask_credentials(value, ("Password",), "", format_mask)
+    value = mask_credentials(value, path, record.resource_type, format_mask)
+    return baseline.redactor.redact(
+        map_keys(value, lambda key: baseline.reference_by_secret_key.get(key, key))
+    )

@@ -1,0 +1,73 @@
+"""Mask physical ids that were built from a secret.
+
+The redactor cannot find a secret that is short, unreadable, rotated or lowercased by AWS, so the decision is
+based on how the resource's name is declared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from driftwarden.core.model import Path, ResourceState
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.secrets.text.references import MASK, REFERENCE_PATTERN, may_contain_secrets
+
+
+def mask_physical_id(record: ResourceState, records: Mapping[str, ResourceState]) -> str:
+    """Return the physical id, or `***` if it includes a secret name of the resource or of a dependency.
+
+    Args:
+        record: The resource's state entry.
+        records: The stack's resources by logical id.
+    """
+    secret_ids = list_secret_ids(record, records)
+    if any(text in record.physical_id for text in secret_ids):
+        return MASK
+    return record.physical_id
+
+
+def list_secret_ids(record: ResourceState, records: Mapping[str, ResourceState]) -> list[str]:
+    """List the physical ids, of a resource and its dependencies, that were built from a secret.
+
+    Args:
+        record: The resource's state entry.
+        records: The stack's resources by logical id.
+    """
+    related = (record, *(records[name] for name in record.dependencies if name in records))
+    return [
+        resource.physical_id for resource in related if resource.physical_id and _has_secret_name(resource)
+    ]
+
+
+def _has_secret_name(record: ResourceState) -> bool:
+    if not may_contain_secrets(record):
+        return False
+    paths = [*record.no_echo_leaves]
+    for name, value in record.properties.items():
+        # Some types keep their name in a wrapper, such as `TableInput.Name`.
+        if isinstance(value, Mapping):
+            path: Path = (name, "Name")
+            text = str(value.get("Name"))
+        else:
+            path = (name,)
+            text = str(value)
+        if MASK in text or REFERENCE_PATTERN.search(text):
+            paths.append(path)
+    return any(is_name_path(record, path) for path in paths)
+
+
+def is_name_path(record: ResourceState, path: Path) -> bool:
+    """Return whether the value at a property path may be a part of the resource's physical id.
+
+    Names and identifiers count, as does every create-only property if the id is composite (`a|b`). Without a
+    schema, any path may.
+    """
+    schema = get_schema(record.resource_type)
+    if schema is None:
+        return True
+    is_composite = "|" in record.physical_id
+    names = {"Name", f"{record.resource_type.rpartition('::')[2]}Name", *schema.identifier}
+    for name, *_ in schema.create_only:
+        if is_composite or name.endswith(("Name", "Identifier", "Path")):
+            names.add(name)
+    return path[0] in names or path[1:] == ("Name",)

@@ -1,0 +1,4 @@
+"""Fetches secrets, and resolves dynamic references.
+
+Start at `baseline.py`.
+"""

@@ -1,0 +1,286 @@
+"""Fetch values from Secrets Manager and Parameter Store, in batches where possible."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from functools import partial
+from itertools import groupby
+from typing import Any, Final, TypeAlias
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.denials import (
+    describe_other_policy,
+    find_denied_resource,
+    format_config_advice,
+    format_key_advice,
+)
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.installation import join_advice
+from driftwarden.core.model import NotComparedCause
+from driftwarden.secrets.text.references import PARAMETER_STORE, SECRETS_MANAGER
+
+GET_SECRET: Final = "secretsmanager:GetSecretValue"  # noqa: S105 - an IAM action
+BATCH_GET_SECRET: Final = "secretsmanager:BatchGetSecretValue"  # noqa: S105 - likewise
+LIST_VERSIONS: Final = "secretsmanager:ListSecretVersionIds"
+GET_PARAMETER: Final = "ssm:GetParameter"
+GET_PARAMETERS: Final = "ssm:GetParameters"
+DECRYPT: Final = "kms:Decrypt"
+
+_ACTIONS: Final = {
+    SECRETS_MANAGER: (GET_SECRET, BATCH_GET_SECRET, LIST_VERSIONS, DECRYPT),
+    PARAMETER_STORE: (GET_PARAMETER, GET_PARAMETERS, DECRYPT),
+}
+_BATCH_SIZES: Final = {SECRETS_MANAGER: 20, PARAMETER_STORE: 10}
+_MAX_WORKERS: Final = 8
+_MAX_VERSIONS: Final = 100
+"""Secrets Manager keeps this many versions of a secret."""
+_ARN_COLONS: Final = 5
+_CALLER_ARN: Final = re.compile(r"arn:([\w-]+):(?:sts|iam)::(\d{12}):")
+"""The caller in an error message: `arn:aws:sts::111122223333:`. The groups are its partition and account."""
+
+_NOT_FOUND_CODES: Final = frozenset(
+    {"ResourceNotFoundException", "ParameterNotFound", "ParameterVersionNotFound"}
+)
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class SecretSource:
+    """A secret version or parameter to fetch, by name or ARN. Several references can share one source."""
+
+    service: str
+    region: str
+    name: str
+    stage: str = ""
+    version: str = ""
+
+    @property
+    def actions(self) -> tuple[str, ...]:
+        """The IAM actions needed to read it."""
+        return _ACTIONS[self.service]
+
+    @property
+    def batchable(self) -> bool:
+        """Whether the source selects no version. Batch responses do not reliably distinguish versions."""
+        is_arn = self.name.startswith("arn:")
+        if self.service == PARAMETER_STORE:
+            colons_without_version = _ARN_COLONS if is_arn else 0
+            return self.name.count(":") == colons_without_version
+        return not self.version and not self.stage
+
+    def select_version(self, version: str) -> SecretSource:
+        """Return the source of one version: a secret's version id, or a parameter's version number."""
+        if self.service == PARAMETER_STORE:
+            return replace(self, name=f"{self.name}:{version}")
+        return replace(self, version=version)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResolvedReference:
+    """The value of a reference. `secret` is false for String and StringList parameters.
+
+    Only parameters have `modified_at`. A copy of a rotated secret is a finding of its own.
+    """
+
+    text: str = field(repr=False)
+    secret: bool = True
+    modified_at: datetime | None = field(default=None, compare=False)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnresolvedReference:
+    """A reference that could not be resolved. `reason` is user-facing and contains no secret.
+
+    `is_unavailable` means that its value is denied or deleted, so another scan cannot read it either.
+    """
+
+    cause: NotComparedCause = NotComparedCause.REFUSED
+    reason: str
+    is_unavailable: bool = False
+
+
+Resolution: TypeAlias = ResolvedReference | UnresolvedReference
+
+
+def group_into_batches(sources: Iterable[SecretSource]) -> Iterator[tuple[SecretSource, ...]]:
+    """Group sources into batches by service, region and identifier form (name or ARN).
+
+    Names and ARNs are batched separately, because a secret in another account can have the same name.
+    """
+    ordered = sorted(sources, key=_get_batch_key)
+    for (service, _, _, batchable), members in groupby(ordered, key=_get_batch_key):
+        group = list(members)
+        size = 1
+        if batchable:
+            size = _BATCH_SIZES[service]
+        for start in range(0, len(group), size):
+            yield tuple(group[start : start + size])
+
+
+def fetch_secrets(clients: Clients, group: tuple[SecretSource, ...]) -> dict[SecretSource, Resolution]:
+    """Fetch one batch from `group_into_batches` and return a result for every source.
+
+    Calls BatchGetSecretValue or GetParameters, then GetSecretValue or GetParameter for anything not returned.
+    A denied batch call or one bad source therefore does not fail the others. The reason of a failure
+    completes a sentence that starts with the reference.
+    """
+    results: dict[SecretSource, Resolution] = {}
+    if len(group) > 1:
+        results = _fetch_batch(clients, group)
+
+    remaining = [source for source in group if source not in results]
+    fetched = map_concurrently(partial(_fetch_one, clients), remaining, _MAX_WORKERS)
+    return results | dict(zip(remaining, fetched, strict=True))
+
+
+def list_earlier_versions(clients: Clients, source: SecretSource) -> list[SecretSource]:
+    """Return a secret's earlier versions, newest first, or only AWSPREVIOUS if listing fails."""
+    try:
+        client = clients.retrying_client(source.service, source.region)
+        response = client.list_secret_version_ids(
+            SecretId=source.name, IncludeDeprecated=True, MaxResults=_MAX_VERSIONS
+        )
+        versions = response.get("Versions", [])
+    except (BotoCoreError, ClientError):
+        return [replace(source, stage="AWSPREVIOUS")]
+    return [
+        replace(source, version=version["VersionId"])
+        for version in sorted(versions, key=lambda version: str(version.get("CreatedDate")), reverse=True)
+        if {"AWSCURRENT", "AWSPENDING"}.isdisjoint(version.get("VersionStages", ()))
+    ]
+
+
+def _get_batch_key(source: SecretSource) -> tuple[str, str, bool, bool]:
+    return source.service, source.region, source.name.startswith("arn:"), source.batchable
+
+
+def _fetch_batch(clients: Clients, group: tuple[SecretSource, ...]) -> dict[SecretSource, Resolution]:
+    first = group[0]
+    names = [source.name for source in group]
+    try:
+        client = clients.retrying_client(first.service, first.region)
+        if first.service == SECRETS_MANAGER:
+            results = _batch_get_secrets(client, names)
+        else:
+            results = _batch_get_parameters(client, names)
+    except (BotoCoreError, ClientError):
+        return {}
+    return {source: results[source.name] for source in group if source.name in results}
+
+
+def _batch_get_secrets(client: Any, names: list[str]) -> dict[str, Resolution]:
+    """Return values by exact ARN or name.
+
+    https://docs.aws.amazon.com/secretsmanager/latest/apireference/API_BatchGetSecretValue.html
+    """
+    results: dict[str, Resolution] = {}
+    key = _get_name_field(names)
+    request: dict[str, Any] = {"SecretIdList": names}
+    while True:
+        page = client.batch_get_secret_value(**request)
+        for entry in page.get("SecretValues", ()):
+            if "SecretString" in entry:
+                results[entry.get(key, "")] = ResolvedReference(text=entry["SecretString"])
+        if not page.get("NextToken"):
+            return results
+        request["NextToken"] = page["NextToken"]
+
+
+def _batch_get_parameters(client: Any, names: list[str]) -> dict[str, Resolution]:
+    page = client.get_parameters(Names=names, WithDecryption=True)
+    key = _get_name_field(names)
+    return {parameter.get(key, ""): _parse_parameter(parameter) for parameter in page.get("Parameters", ())}
+
+
+def _get_name_field(names: list[str]) -> str:
+    """Return the response field that has the same form as the requested names."""
+    if names[0].startswith("arn:"):
+        return "ARN"
+    return "Name"
+
+
+def _fetch_one(clients: Clients, source: SecretSource) -> Resolution:
+    try:
+        client = clients.retrying_client(source.service, source.region)
+        if source.service == SECRETS_MANAGER:
+            return _get_secret(client, source)
+        return _get_parameter(client, source)
+    except ClientError as error:
+        code = get_error_code(error)
+        reason = _describe_error(source, code, get_error_message(error))
+        is_unavailable = code in ACCESS_DENIED_CODES or code in _NOT_FOUND_CODES
+        return UnresolvedReference(reason=reason, is_unavailable=is_unavailable)
+    except BotoCoreError as error:
+        return UnresolvedReference(
+            reason=f"could not be read in {source.region} ({type(error).__name__}): check network and "
+            "credentials, then scan again"
+        )
+
+
+def _get_secret(client: Any, source: SecretSource) -> Resolution:
+    request = {"SecretId": source.name}
+    if source.stage:
+        request["VersionStage"] = source.stage
+    if source.version:
+        request["VersionId"] = source.version
+
+    response = client.get_secret_value(**request)
+    if "SecretString" not in response:
+        return UnresolvedReference(reason="refers to a binary secret: store it as a SecretString")
+    return ResolvedReference(text=response["SecretString"])
+
+
+def _get_parameter(client: Any, source: SecretSource) -> Resolution:
+    return _parse_parameter(client.get_parameter(Name=source.name, WithDecryption=True).get("Parameter", {}))
+
+
+def _parse_parameter(parameter: dict[str, Any]) -> Resolution:
+    if "Value" not in parameter:
+        return UnresolvedReference(reason="returned no value: scan again")
+    return ResolvedReference(
+        text=parameter["Value"],
+        secret=parameter.get("Type") == "SecureString",
+        modified_at=parameter.get("LastModifiedDate"),
+    )
+
+
+def _describe_error(source: SecretSource, code: str, message: str) -> str:
+    if source.service == SECRETS_MANAGER:
+        kind = "secret"
+        action = GET_SECRET
+    else:
+        kind = "parameter"
+        action = GET_PARAMETER
+
+    detail = f"in {source.region} ({code or 'no error code'})"
+    if code in ACCESS_DENIED_CODES:
+        grant = f"grant {action} on the {kind}, and {DECRYPT} on its KMS key"
+        advice = describe_other_policy(message) or join_advice(grant, _advise(source, message))
+        return f"was denied {detail}: {advice}"
+    if code in _NOT_FOUND_CODES:
+        return f"refers to a {kind} or version that does not exist {detail}: restore it or fix the reference"
+    return f"could not be read {detail}: scan again, or check {action} on the {kind}"
+
+
+def _advise(source: SecretSource, message: str) -> str:
+    """Name the missing setting. An explicit deny means that a SecureString is not listed in `secrets`."""
+    if re.search(r"kms:Decrypt|Access to KMS", message) and "explicit deny" not in message:
+        return format_key_advice(find_denied_resource(message))
+
+    partition = "aws"
+    account = "<account id>"
+    if caller := _CALLER_ARN.search(message):
+        partition, account = caller.groups()
+    prefix = f"arn:{partition}:{source.service}:{source.region}:{account}"
+    if source.name.startswith("arn:"):
+        arn = source.name
+    elif source.service == SECRETS_MANAGER:
+        arn = f"{prefix}:secret:{source.name}"
+    else:
+        arn = f"{prefix}:parameter/{source.name.lstrip('/').partition(':')[0]}"
+    return format_config_advice("secrets", [arn])

@@ -1,0 +1,1 @@
+"""Parses, decodes and searches text that can contain secrets."""
