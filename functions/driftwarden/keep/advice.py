@@ -20,10 +20,10 @@ from driftwarden.core.list_diff import diff_lists
 from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
-from driftwarden.keep.declared_values import find_unset_block, to_declared_value
-from driftwarden.keep.identifiers import DISTINCTIVE
-from driftwarden.keep.merge import DeclarationMerger
-from driftwarden.keep.pairing import wrap_in_list
+from driftwarden.keep.stack_names.identifiers import DISTINCTIVE
+from driftwarden.keep.values.declared_values import find_unset_block, to_declared_value
+from driftwarden.keep.values.merge import DeclarationMerger
+from driftwarden.keep.values.pairing import wrap_in_list
 from driftwarden.resources.registry import list_watched_names
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy

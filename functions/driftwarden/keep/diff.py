@@ -12,7 +12,7 @@ from typing import Any, Final
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Path
 from driftwarden.core.property_paths import iter_leaves
-from driftwarden.keep.text import TemplateText
+from driftwarden.keep.text.editing import TemplateText
 from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.by_form.patterns import mask_yaml_credentials

@@ -13,9 +13,9 @@ from dataclasses import dataclass, replace
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Path
 from driftwarden.core.property_paths import overlaps
-from driftwarden.keep.eligibility import KeepCandidate, build_dependency_refusal
 from driftwarden.keep.patch import Patcher, TemplatePatch
-from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.text.refusal import Refusal
+from driftwarden.keep.values.eligibility import KeepCandidate, build_dependency_refusal
 from driftwarden.state.template.parser import TemplateError
 
 

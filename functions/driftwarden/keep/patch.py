@@ -2,11 +2,11 @@
 
 Suppose that the file has `DelaySeconds: !If [IsProd, 1, 0]`, and the production queue's live value is 9.
 
-1. `values.py` plans all properties that the queue must have: `{DelaySeconds: 9}`.
-2. `expressions.py` finds the place that supplies the value, which is the first branch.
-3. `text.py` changes that `1` to `9`.
+1. `values/planning.py` plans all properties that the queue must have: `{DelaySeconds: 9}`.
+2. `patching/expressions.py` finds the place that supplies the value, which is the first branch.
+3. `text/editing.py` changes that `1` to `9`.
 4. The patched file is resolved again. It is used only if it declares the live value, and changes nothing
-   else (`live_checks.py` and `checks.py`).
+   else (`checks/live_values.py` and `checks/offline.py`).
 """
 
 from __future__ import annotations
@@ -20,7 +20,8 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_masked
-from driftwarden.keep.checks import (
+from driftwarden.keep.checks.live_values import DeclarationChecker
+from driftwarden.keep.checks.offline import (
     PropertyLocation,
     check_anchors,
     check_directly_declared,
@@ -29,22 +30,21 @@ from driftwarden.keep.checks import (
     check_side_effects,
     check_update,
 )
-from driftwarden.keep.draft import TemplateDraft
-from driftwarden.keep.eligibility import (
+from driftwarden.keep.checks.other_stacks import check_other_stacks
+from driftwarden.keep.patching.expressions import ExpressionEditor
+from driftwarden.keep.patching.lost_references import check_keeps_references
+from driftwarden.keep.patching.references import ReferenceBuilder
+from driftwarden.keep.patching.sam import SamSource, is_sam
+from driftwarden.keep.stack_names.stack_identifiers import StackIdentifiers
+from driftwarden.keep.template.draft import TemplateDraft
+from driftwarden.keep.text.refusal import Refusal
+from driftwarden.keep.values.eligibility import (
     KeepCandidate,
     build_dependency_refusal,
     build_secret_refusal,
     check_variables,
 )
-from driftwarden.keep.expressions import ExpressionEditor
-from driftwarden.keep.live_checks import DeclarationChecker
-from driftwarden.keep.lost_references import check_keeps_references
-from driftwarden.keep.other_stacks import check_other_stacks
-from driftwarden.keep.references import ReferenceBuilder
-from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.sam import SamSource, is_sam
-from driftwarden.keep.stack_identifiers import StackIdentifiers
-from driftwarden.keep.values import ValuePlanner
+from driftwarden.keep.values.planning import ValuePlanner
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import ResolvedBaseline, mask_value

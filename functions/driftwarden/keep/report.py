@@ -16,11 +16,11 @@ from driftwarden.core.formatting.names import join_names
 from driftwarden.core.redacted import NO_VALUE, Redacted
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.keep.advice import advise
-from driftwarden.keep.draft import TemplateDraft
-from driftwarden.keep.eligibility import KeepCandidate, check_candidate, check_stack
 from driftwarden.keep.grouping import keep_findings
 from driftwarden.keep.patch import Patcher
-from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.template.draft import TemplateDraft
+from driftwarden.keep.text.refusal import Refusal
+from driftwarden.keep.values.eligibility import KeepCandidate, check_candidate, check_stack
 from driftwarden.reports.display import format_location
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails

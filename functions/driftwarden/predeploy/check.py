@@ -31,10 +31,10 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted
-from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.advice import advise
-from driftwarden.keep.changes import ResourceChange
 from driftwarden.keep.no_echo import register_no_echo
+from driftwarden.keep.template.changes import ResourceChange
+from driftwarden.keep.values.adoption import AdoptionChecker
 from driftwarden.predeploy.deployed import AccountAccess
 from driftwarden.predeploy.deployment import PlannedDeploy
 from driftwarden.predeploy.new_stack import AssetFinder, NewStack, find_no_asset

@@ -15,9 +15,9 @@ from typing import Any, Final
 
 from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.keep.declarations import DeclarationComparer
-from driftwarden.keep.next_values import list_undetermined
-from driftwarden.keep.traces import trace_expression
+from driftwarden.keep.template.declarations import DeclarationComparer
+from driftwarden.keep.template.next_values import list_undetermined
+from driftwarden.keep.template.traces import trace_expression
 from driftwarden.predeploy.deployed import DeployedStack
 from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.state.template.evaluator import Evaluator

@@ -14,7 +14,7 @@ from typing import Any, Final
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.property_paths import map_leaves
-from driftwarden.keep.next_values import mark_undetermined
+from driftwarden.keep.template.next_values import mark_undetermined
 from driftwarden.secrets import LiveResolver
 from driftwarden.secrets.resolve.fetch import ResolvedReference
 from driftwarden.state.source import StackSource

@@ -16,7 +16,7 @@ from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import StateError, ValueUnavailable
 from driftwarden.core.model import ResourceState, StackRef, StackState
 from driftwarden.core.property_paths import get_value
-from driftwarden.keep.next_values import mark_undetermined
+from driftwarden.keep.template.next_values import mark_undetermined
 from driftwarden.predeploy.deployed import SSM_REFERENCE, AccountAccess, DeployedStack
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.siblings import list_or_empty

@@ -6,7 +6,7 @@ import re
 from typing import Any
 
 from driftwarden.core.model import ResourceState, StackState
-from driftwarden.keep.next_values import mark_undetermined
+from driftwarden.keep.template.next_values import mark_undetermined
 from driftwarden.predeploy.deployed import SSM_REFERENCE, AccountAccess, DeployedStack
 from driftwarden.secrets import MASK
 from driftwarden.secrets.resolve.fetch import ResolvedReference

@@ -26,8 +26,8 @@ from driftwarden.core.errors import StateError, StateUnreadable, ValueUnavailabl
 from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.model import ABSENT, Properties, ResourceState, StackRef, StackState
 from driftwarden.core.property_paths import get_value, overlaps
-from driftwarden.keep.changes import WHOLE_RESOURCE, Action, ResourceChange
-from driftwarden.keep.next_values import NEW_VALUE, mark_new, mark_undetermined
+from driftwarden.keep.template.changes import WHOLE_RESOURCE, Action, ResourceChange
+from driftwarden.keep.template.next_values import NEW_VALUE, mark_new, mark_undetermined
 from driftwarden.predeploy.comparison import UNCHANGED, TemplateComparer
 from driftwarden.predeploy.deployed import AccountAccess, DeployedStack
 from driftwarden.predeploy.deployed_cdkd import CdkdStack

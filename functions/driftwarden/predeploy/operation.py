@@ -16,7 +16,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import overlaps
-from driftwarden.keep.changes import Action, ResourceChange
+from driftwarden.keep.template.changes import Action, ResourceChange
 from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict
 from driftwarden.resources.spec.sdk_calls import list_sdk_calls
 from driftwarden.scan.resource.rating import DifferenceRater

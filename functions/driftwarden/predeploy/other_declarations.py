@@ -18,7 +18,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.model import ForeignResource, OtherStacks, StackRef
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.keep.changes import ResourceChange
+from driftwarden.keep.template.changes import ResourceChange
 from driftwarden.resources.spec.sdk_calls import get_lookup_type
 from driftwarden.scan.resource.result import ResourceScanResult
 

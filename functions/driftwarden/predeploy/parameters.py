@@ -11,8 +11,8 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.keep.next_values import mark_undetermined
 from driftwarden.keep.no_echo import register_no_echo
+from driftwarden.keep.template.next_values import mark_undetermined
 from driftwarden.predeploy.deployed import DeployedStack
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.resources.scalars import parse_scalar

@@ -14,14 +14,14 @@ from typing import Any
 from driftwarden.core.errors import StateUnreadable
 from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.model import ABSENT, Properties, ResourceState
-from driftwarden.keep.changes import (
+from driftwarden.keep.template.changes import (
     WHOLE_RESOURCE,
     Action,
     ResourceChange,
     allows_replacement,
     requires_replacement,
 )
-from driftwarden.keep.declarations import DeclarationComparer
+from driftwarden.keep.template.declarations import DeclarationComparer
 from driftwarden.predeploy.comparison import UNCHANGED, Comparison, TemplateComparer
 from driftwarden.predeploy.deployed import DeployedStack
 from driftwarden.predeploy.new_stack import NewStack

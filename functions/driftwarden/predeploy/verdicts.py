@@ -24,8 +24,8 @@ from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import overlaps
-from driftwarden.keep.adoption import AdoptionChecker
-from driftwarden.keep.changes import Action, ResourceChange
+from driftwarden.keep.template.changes import Action, ResourceChange
+from driftwarden.keep.values.adoption import AdoptionChecker
 from driftwarden.predeploy.other_declarations import (
     OtherDeclaration,
     WrittenResources,

@@ -19,7 +19,7 @@ from botocore.exceptions import ClientError
 
 from driftwarden.core.model import ABSENT, DeletedResource, LiveResource
 from driftwarden.core.property_paths import replace_value
-from driftwarden.keep.sam_transform import expand_sam
+from driftwarden.keep.template.sam_transform import expand_sam
 from driftwarden.state.template.inputs import Lookups, StackInputs
 from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import TemplateResolver

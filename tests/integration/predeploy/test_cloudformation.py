@@ -304,7 +304,7 @@ def test_hotfix_code_is_compared_with_the_new_asset(
     stack = account.deploy_function({}, {})
     stack.template["Resources"]["Worker"]["Properties"]["Code"] = {"S3Bucket": "assets", "S3Key": "1.zip"}
     account.client("lambda").update_function_code(FunctionName="worker", ZipFile=zip_code("hotfix"))
-    monkeypatch.setattr("driftwarden.keep.live_code.download_package", lambda *_: zip_code("hotfix"))
+    monkeypatch.setattr("driftwarden.keep.values.live_code.download_package", lambda *_: zip_code("hotfix"))
     new = change(stack, "Worker", Code={"S3Bucket": "assets", "S3Key": key})
     write_assembly(Path("cdk.out"), {"Shop": new}, assets={key: "asset.code"})
     Path("cdk.out/asset.code").mkdir()

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.rules.rule_file import parse_rules
-from driftwarden.keep.eligibility import KeepCandidate, check_candidate
-from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.text.refusal import Refusal
+from driftwarden.keep.values.eligibility import KeepCandidate, check_candidate
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.iam_documents import TRUST
 from tests.support.reverts.sandbox import Sandbox

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from driftwarden.compare.declared.lossy_text import restore_text
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
-from driftwarden.keep.next_values import NEW_VALUE
+from driftwarden.keep.template.next_values import NEW_VALUE
 from driftwarden.secrets import MASK
 from driftwarden.state.template.functions import to_text
 

@@ -16,13 +16,13 @@ from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, SourceKind
 from driftwarden.core.property_paths import is_within, iter_leaves, overlaps
-from driftwarden.keep.changes import allows_replacement, requires_replacement
-from driftwarden.keep.declarations import DeclarationComparer
-from driftwarden.keep.draft import TemplateDraft
-from driftwarden.keep.eligibility import KeepCandidate, build_replacement_refusal
-from driftwarden.keep.pairing import normalize
-from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.text import TemplateEdit
+from driftwarden.keep.template.changes import allows_replacement, requires_replacement
+from driftwarden.keep.template.declarations import DeclarationComparer
+from driftwarden.keep.template.draft import TemplateDraft
+from driftwarden.keep.text.editing import TemplateEdit
+from driftwarden.keep.text.refusal import Refusal
+from driftwarden.keep.values.eligibility import KeepCandidate, build_replacement_refusal
+from driftwarden.keep.values.pairing import normalize
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import get_schema
 

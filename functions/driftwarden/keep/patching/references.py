@@ -14,12 +14,12 @@ from typing import Any, Final
 from driftwarden.core.grouping import group_by
 from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.keep.draft import TemplateDraft
-from driftwarden.keep.expression_inputs import list_inputs, list_lookup_calls
-from driftwarden.keep.identifiers import AWS_TERMS, Identifier, IdentifierSource
-from driftwarden.keep.lost_references import check_keeps_references
-from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.stack_identifiers import StackIdentifiers
+from driftwarden.keep.patching.lost_references import check_keeps_references
+from driftwarden.keep.stack_names.identifiers import AWS_TERMS, Identifier, IdentifierSource
+from driftwarden.keep.stack_names.stack_identifiers import StackIdentifiers
+from driftwarden.keep.template.draft import TemplateDraft
+from driftwarden.keep.template.expression_inputs import list_inputs, list_lookup_calls
+from driftwarden.keep.text.refusal import Refusal
 from driftwarden.secrets.text.entropy import is_opaque
 from driftwarden.state.template.evaluator import list_variables
 

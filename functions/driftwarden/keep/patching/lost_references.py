@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any, Final
 
-from driftwarden.keep.expression_inputs import LOOKUP_FUNCTIONS, list_inputs, list_lookup_calls
-from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.template.expression_inputs import LOOKUP_FUNCTIONS, list_inputs, list_lookup_calls
+from driftwarden.keep.text.refusal import Refusal
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.parser import Template
 

@@ -10,12 +10,17 @@ from collections import Counter
 from collections.abc import Iterable
 
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.keep.draft import TemplateDraft
-from driftwarden.keep.expression_inputs import list_inputs
-from driftwarden.keep.identifiers import Identifier
-from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.second_stack import GENERIC_VALUE, SECOND_VALUE, count_texts, create_second_stack
-from driftwarden.keep.stack_identifiers import StackIdentifiers
+from driftwarden.keep.stack_names.identifiers import Identifier
+from driftwarden.keep.stack_names.second_stack import (
+    GENERIC_VALUE,
+    SECOND_VALUE,
+    count_texts,
+    create_second_stack,
+)
+from driftwarden.keep.stack_names.stack_identifiers import StackIdentifiers
+from driftwarden.keep.template.draft import TemplateDraft
+from driftwarden.keep.template.expression_inputs import list_inputs
+from driftwarden.keep.text.refusal import Refusal
 from driftwarden.secrets.text.entropy import is_opaque
 
 

@@ -20,8 +20,8 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps, replace_value
 from driftwarden.core.unknown_values import has_masked, has_unknown
-from driftwarden.keep.changes import ResourceChange
-from driftwarden.keep.live_code import has_live_code
+from driftwarden.keep.template.changes import ResourceChange
+from driftwarden.keep.values.live_code import has_live_code
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
 from driftwarden.scan.resource.result import ResourceScanResult

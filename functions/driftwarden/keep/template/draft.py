@@ -12,9 +12,9 @@ from functools import cached_property
 from typing import Any
 
 from driftwarden.core.model import Path, ResourceState
-from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.sam_transform import SAM_TRANSFORM, expand_sam
-from driftwarden.keep.traces import trace_expression
+from driftwarden.keep.template.sam_transform import SAM_TRANSFORM, expand_sam
+from driftwarden.keep.template.traces import trace_expression
+from driftwarden.keep.text.refusal import Refusal
 from driftwarden.state.cloudformation.loader import StackLoader
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.functions import to_text

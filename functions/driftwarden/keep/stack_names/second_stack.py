@@ -1,7 +1,7 @@
 """Resolve the user's file for an imaginary second stack, which has other inputs than the deployed one.
 
 There, `!Ref Stage` is `SecondStage` and the account is 999999999999. If the real stage or account still
-appears in a resource, the file has it as a literal. `other_stacks.py` refuses a patch that adds one.
+appears in a resource, the file has it as a literal. `checks/other_stacks.py` refuses a patch that adds one.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Final
 from driftwarden.compare.declared.lossy_text import decode_base64_text
 from driftwarden.core.property_paths import iter_fields, iter_strings
 from driftwarden.core.unknown_values import UNKNOWN_PATTERN
-from driftwarden.keep.draft import TemplateDraft
+from driftwarden.keep.template.draft import TemplateDraft
 from driftwarden.state.template.evaluator import Evaluator
 
 SECOND_VALUE: Final = re.compile(r"Second\w+")

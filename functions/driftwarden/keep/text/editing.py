@@ -16,9 +16,9 @@ from dataclasses import dataclass, field
 from typing import Any, Final, Literal
 
 from driftwarden.core.model import ABSENT, Path
-from driftwarden.keep.positions import Node, NodeTree, find_line_end
-from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.render import Renderer
+from driftwarden.keep.text.positions import Node, NodeTree, find_line_end
+from driftwarden.keep.text.refusal import Refusal
+from driftwarden.keep.text.render import Renderer
 
 _DASH: Final = "- "
 _ANCHOR: Final = re.compile(r"&\S+ +")

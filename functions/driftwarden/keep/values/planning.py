@@ -17,14 +17,14 @@ from driftwarden.compare.rules.elements import get_property, has_elements, repla
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
-from driftwarden.keep.declared_values import (
+from driftwarden.keep.values.declared_values import (
     find_unset_block,
     list_parents,
     to_declared_element,
     to_declared_value,
 )
-from driftwarden.keep.merge import DeclarationMerger
-from driftwarden.keep.pairing import normalize
+from driftwarden.keep.values.merge import DeclarationMerger
+from driftwarden.keep.values.pairing import normalize
 from driftwarden.resources.registry import get_declaration
 
 

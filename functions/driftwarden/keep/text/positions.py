@@ -13,7 +13,7 @@ from typing import Any, Final
 import yaml
 
 from driftwarden.core.model import Path
-from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.text.refusal import Refusal
 from driftwarden.state.template.parser import QUESTION_MARK, get_function_name
 
 _BEFORE_DASH: Final = re.compile(r"(?:\s|#.*|[!&]\S*)*")

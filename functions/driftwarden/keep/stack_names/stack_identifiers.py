@@ -16,10 +16,15 @@ from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.keep.draft import TemplateDraft
-from driftwarden.keep.expression_inputs import list_inputs
-from driftwarden.keep.identifiers import DISTINCTIVE, UNKNOWN_CONDITION, Identifier, IdentifierSource
-from driftwarden.keep.second_stack import GENERIC_VALUE, create_second_stack
+from driftwarden.keep.stack_names.identifiers import (
+    DISTINCTIVE,
+    UNKNOWN_CONDITION,
+    Identifier,
+    IdentifierSource,
+)
+from driftwarden.keep.stack_names.second_stack import GENERIC_VALUE, create_second_stack
+from driftwarden.keep.template.draft import TemplateDraft
+from driftwarden.keep.template.expression_inputs import list_inputs
 from driftwarden.resources.schema import get_schema
 from driftwarden.secrets.text.entropy import is_opaque
 from driftwarden.state.template.evaluator import list_variables
@@ -76,7 +81,9 @@ class StackIdentifiers:
             expressions = [{"Fn::GetAtt": [record.logical_id, name]} for name in names]
             found += self._iter_ids(record, expressions, IdentifierSource.ATTRIBUTE)
 
-        with suppress(ValueUnavailable):  # `other_stacks.py` refuses the values that depend on the exports.
+        with suppress(
+            ValueUnavailable
+        ):  # `checks/other_stacks.py` refuses the values that depend on the exports.
             for name, text in self.draft.stack.list_exports().items():
                 if is_opaque(text):
                     # A new import could fail in another stack, so it is recognized, but never written.

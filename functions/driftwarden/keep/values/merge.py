@@ -18,8 +18,8 @@ from driftwarden.compare.rules.elements import has_unordered_elements
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.keep.declared_values import to_declared_value
-from driftwarden.keep.pairing import normalize, pair_elements, wrap_in_list
+from driftwarden.keep.values.declared_values import to_declared_value
+from driftwarden.keep.values.pairing import normalize, pair_elements, wrap_in_list
 
 _ACCOUNT_PRINCIPAL: Final = re.compile(r"arn:[\w-]+:iam::(\d{12}):root")
 

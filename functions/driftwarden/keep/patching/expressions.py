@@ -21,13 +21,13 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.keep.draft import TemplateDraft
-from driftwarden.keep.eligibility import build_secret_refusal
-from driftwarden.keep.expression_inputs import list_inputs
-from driftwarden.keep.list_plan import Element, order_list_edits, plan_list_change
-from driftwarden.keep.pairing import normalize
-from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.text import TemplateEdit, TemplateText
+from driftwarden.keep.patching.list_plan import Element, order_list_edits, plan_list_change
+from driftwarden.keep.template.draft import TemplateDraft
+from driftwarden.keep.template.expression_inputs import list_inputs
+from driftwarden.keep.text.editing import TemplateEdit, TemplateText
+from driftwarden.keep.text.refusal import Refusal
+from driftwarden.keep.values.eligibility import build_secret_refusal
+from driftwarden.keep.values.pairing import normalize
 from driftwarden.secrets import MASK
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.text.entropy import is_opaque

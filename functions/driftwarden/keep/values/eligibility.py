@@ -18,7 +18,7 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import ABSENT, Path, SeverityLevel, StackState
 from driftwarden.core.property_paths import iter_leaves, iter_strings
 from driftwarden.core.unknown_values import contains_unknown, has_masked
-from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.text.refusal import Refusal
 from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.policy_copies import has_unequal_copies

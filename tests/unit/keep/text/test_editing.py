@@ -8,8 +8,8 @@ import pytest
 import yaml
 
 from driftwarden.core.model import ABSENT
-from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.text import TemplateEdit, TemplateText
+from driftwarden.keep.text.editing import TemplateEdit, TemplateText
+from driftwarden.keep.text.refusal import Refusal
 from driftwarden.state.template.parser import parse_document
 
 ARN = {"Fn::GetAtt": ["Jobs", "Arn"]}

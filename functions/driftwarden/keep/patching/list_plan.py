@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from driftwarden.keep.pairing import pair_elements
-from driftwarden.keep.text import TemplateEdit
+from driftwarden.keep.text.editing import TemplateEdit
+from driftwarden.keep.values.pairing import pair_elements
 
 
 class Element(NamedTuple):

@@ -9,13 +9,13 @@ from driftwarden.compare.rules.elements import get_element, iter_differing_eleme
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import overlaps
-from driftwarden.keep.adoption import AdoptionChecker
-from driftwarden.keep.changes import Action, ResourceChange
-from driftwarden.keep.checks import PropertyLocation, build_sharing_refusal, format_template_paths
-from driftwarden.keep.eligibility import KeepCandidate
-from driftwarden.keep.pairing import normalize
-from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.values import ValuePlanner
+from driftwarden.keep.checks.offline import PropertyLocation, build_sharing_refusal, format_template_paths
+from driftwarden.keep.template.changes import Action, ResourceChange
+from driftwarden.keep.text.refusal import Refusal
+from driftwarden.keep.values.adoption import AdoptionChecker
+from driftwarden.keep.values.eligibility import KeepCandidate
+from driftwarden.keep.values.pairing import normalize
+from driftwarden.keep.values.planning import ValuePlanner
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.state.template.unknowns import fill_unknowns
 

@@ -1,0 +1,1 @@
+"""Checks that a patch declares the live values and changes nothing else."""

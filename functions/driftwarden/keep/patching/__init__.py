@@ -1,0 +1,4 @@
+"""Finds the place in a template that supplies a value, and plans its edit.
+
+Start at `expressions.py`.
+"""

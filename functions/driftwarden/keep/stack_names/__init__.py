@@ -1,0 +1,1 @@
+"""Finds the names and ids that differ between the stacks of one file."""

@@ -1,0 +1,4 @@
+"""Resolves the user's file, and compares it with the deployed template.
+
+Start at `draft.py`.
+"""

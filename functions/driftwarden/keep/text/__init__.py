@@ -1,0 +1,4 @@
+"""Edits YAML and JSON without changing comments or layout.
+
+Start at `editing.py`.
+"""

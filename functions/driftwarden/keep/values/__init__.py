@@ -1,0 +1,4 @@
+"""Decides which properties declare the live values.
+
+Start at `planning.py`.
+"""
