@@ -20,7 +20,7 @@ from botocore.exceptions import WaiterError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DriftwardenError
-from driftwarden.fleet.deployment import (
+from driftwarden.fleet.deployment.lookup import (
     MEMBER_STACK,
     Deployment,
     describe_deployment,

@@ -18,7 +18,7 @@ from driftwarden.core.deployment_outputs import CONTROL_OUTPUT, REPORTS_OUTPUT
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.text_files import read_text
-from driftwarden.fleet.deployment import Deployment, describe_deployment, translate_aws_errors
+from driftwarden.fleet.deployment.lookup import Deployment, describe_deployment, translate_aws_errors
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.keys import (
     DIGEST_QUEUE,

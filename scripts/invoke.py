@@ -41,10 +41,10 @@ from driftwarden.core.deployment_outputs import DIGEST_OUTPUT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.text_files import read_text
-from driftwarden.fleet.deployment import Deployment, find_deployment, translate_aws_errors
-from driftwarden.fleet.scanners import find_stack_scanner
+from driftwarden.fleet.deployment.lookup import Deployment, find_deployment, translate_aws_errors
+from driftwarden.fleet.deployment.scanners import find_stack_scanner
+from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR
-from driftwarden.fleet.watched import WatchedStacks
 
 SCANNER: Final = "scan_stack"
 WATCHER: Final = "process_change_events"

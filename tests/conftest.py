@@ -17,7 +17,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
-from driftwarden.fleet.region_search import CACHE_ENV_VAR
+from driftwarden.fleet.deployment.region_search import CACHE_ENV_VAR
 from driftwarden.scan.read import quotas, scheduler
 
 # Let a failed assertion in a harness show its values. This must precede the first import of a harness.
@@ -86,7 +86,7 @@ def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
 @pytest.fixture(autouse=True)
 def enable_two_regions(monkeypatch: pytest.MonkeyPatch) -> None:
     """The emulators lack account:ListRegions, so each ownership check would list over thirty regions."""
-    for module in ("state.ownership.lookup", "cli.lookup.source_search", "fleet.region_search"):
+    for module in ("state.ownership.lookup", "cli.lookup.source_search", "fleet.deployment.region_search"):
         monkeypatch.setattr(
             f"driftwarden.{module}.list_enabled_regions", lambda _, **__: ["us-east-1", "eu-west-1"]
         )

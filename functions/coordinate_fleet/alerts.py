@@ -15,7 +15,7 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
-from driftwarden.fleet.alert_state import locate_alert_state, parse_stack_paths
+from driftwarden.fleet.discovery.alert_state import locate_alert_state, parse_stack_paths
 from driftwarden.notifications.causes import Hold, compute_id
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.holds import CAUSE_INTERVAL

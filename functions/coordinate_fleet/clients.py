@@ -6,7 +6,7 @@ import math
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
-from driftwarden.fleet.organization import assume_organization_role
+from driftwarden.fleet.discovery.organization import assume_organization_role
 from runtime.function import logger
 
 

@@ -32,12 +32,17 @@ from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.findings.notices.rules import RuleRecord
-from driftwarden.fleet.alert_state import locate_alert_state
-from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
-from driftwarden.fleet.discovery import InventoryChanges, refresh_inventory
-from driftwarden.fleet.inventory import FleetMember, MemberAccounts, StackInventory, build_scan_request
-from driftwarden.fleet.listing import StackListing
-from driftwarden.fleet.sources import StateSource
+from driftwarden.fleet.discovery.alert_state import locate_alert_state
+from driftwarden.fleet.discovery.comparison import InventoryChanges, refresh_inventory
+from driftwarden.fleet.discovery.inventory import (
+    FleetMember,
+    MemberAccounts,
+    StackInventory,
+    build_scan_request,
+)
+from driftwarden.fleet.discovery.listing import StackListing
+from driftwarden.fleet.discovery.sources import StateSource
+from driftwarden.fleet.report.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path

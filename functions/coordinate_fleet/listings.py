@@ -27,12 +27,12 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, PublishError, summarize_error
 from driftwarden.core.formatting.timestamps import Window, format_timestamp
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.fleet.inventory import MemberAccounts, StackInventory, interleave
-from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, list_source_stacks, omit_invalid
-from driftwarden.fleet.marks import read_marks
-from driftwarden.fleet.member_accounts import refresh_accounts
-from driftwarden.fleet.organization import list_member_roles
-from driftwarden.fleet.sources import FleetDefinition, StateSource, build_fleet_sources
+from driftwarden.fleet.discovery.inventory import MemberAccounts, StackInventory, interleave
+from driftwarden.fleet.discovery.listing import WHOLE_SOURCE, StackListing, list_source_stacks, omit_invalid
+from driftwarden.fleet.discovery.marks import read_marks
+from driftwarden.fleet.discovery.member_accounts import refresh_accounts
+from driftwarden.fleet.discovery.organization import list_member_roles
+from driftwarden.fleet.discovery.sources import FleetDefinition, StateSource, build_fleet_sources
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY, build_fleet_key, build_run_key
 from driftwarden.reports.storage.organization import OrganizationAccounts

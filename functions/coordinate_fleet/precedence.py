@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from driftwarden.core.model import SourceKind, StackId, StackRef
-from driftwarden.fleet.sources import StateSource
+from driftwarden.fleet.discovery.sources import StateSource
 
 
 class Precedence:

@@ -8,10 +8,10 @@ from typing import Final
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.facts import Problem
-from driftwarden.fleet.alert_state import AlertState
-from driftwarden.fleet.discovery import InventoryChanges
-from driftwarden.fleet.inventory import DiscoveryFailure
-from driftwarden.fleet.report import StackRow
+from driftwarden.fleet.discovery.alert_state import AlertState
+from driftwarden.fleet.discovery.comparison import InventoryChanges
+from driftwarden.fleet.discovery.inventory import DiscoveryFailure
+from driftwarden.fleet.report.document import StackRow
 from driftwarden.notifications.causes import compute_id
 from driftwarden.notifications.saving import CHAT
 from driftwarden.reports.document import Notice

@@ -12,9 +12,9 @@ from coordinate_fleet.sender import FleetSender
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.storage.store import StoredRecord
-from driftwarden.fleet.alert_state import AlertState, parse_stack_paths
-from driftwarden.fleet.inventory import StackInventory
-from driftwarden.fleet.report import StackRow
+from driftwarden.fleet.discovery.alert_state import AlertState, parse_stack_paths
+from driftwarden.fleet.discovery.inventory import StackInventory
+from driftwarden.fleet.report.document import StackRow
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.reminders import find_due_reminders

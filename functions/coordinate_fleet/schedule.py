@@ -23,9 +23,9 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.notices.rules import RuleRecord
 from driftwarden.findings.schedule import is_scan_due
 from driftwarden.findings.storage.store import load_history
-from driftwarden.fleet.discovery import InventoryChanges
-from driftwarden.fleet.inventory import FleetMember, StackInventory, interleave
-from driftwarden.fleet.marks import list_marked_services
+from driftwarden.fleet.discovery.comparison import InventoryChanges
+from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory, interleave
+from driftwarden.fleet.discovery.marks import list_marked_services
 from driftwarden.notifications.updates import has_due_updates
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.event_sources import get_source_region, is_global_source

@@ -20,8 +20,8 @@ from driftwarden.findings.model.facts import FactRecord
 from driftwarden.findings.model.sent import Incident
 from driftwarden.findings.notices.rules import RuleRecord
 from driftwarden.findings.storage.store import StoredRecord, load_history, locate_record
-from driftwarden.fleet.alert_state import AlertState
-from driftwarden.fleet.inventory import StackInventory
+from driftwarden.fleet.discovery.alert_state import AlertState
+from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.notifications.causes import Hold, Update
 from driftwarden.notifications.context import SenderContext, StoredReport

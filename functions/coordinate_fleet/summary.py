@@ -28,19 +28,19 @@ from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
 from driftwarden.core.installation import get_installation, join_advice
 from driftwarden.core.model import StackId
-from driftwarden.fleet.alert_state import AlertState, locate_alert_state
-from driftwarden.fleet.collect import load_fleet_rows
-from driftwarden.fleet.inventory import FleetMember, MemberAccounts, StackInventory
-from driftwarden.fleet.page import render_fleet_page
-from driftwarden.fleet.report import (
+from driftwarden.fleet.discovery.alert_state import AlertState, locate_alert_state
+from driftwarden.fleet.discovery.inventory import FleetMember, MemberAccounts, StackInventory
+from driftwarden.fleet.report.collect import load_fleet_rows
+from driftwarden.fleet.report.document import (
     FleetReport,
     StackRow,
     UnreadableSource,
     UnwatchedItem,
     build_fleet_report,
 )
-from driftwarden.fleet.rows import mark_not_scanned
-from driftwarden.fleet.unwatched import find_unwatched_accounts, find_unwatched_buckets
+from driftwarden.fleet.report.page import render_fleet_page
+from driftwarden.fleet.report.rows import mark_not_scanned
+from driftwarden.fleet.report.unwatched import find_unwatched_accounts, find_unwatched_buckets
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -27,9 +27,9 @@ from driftwarden.core.unmanaged import MAX_RETRY_TIME
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
-from driftwarden.fleet.discovery import InventoryChanges
-from driftwarden.fleet.inventory import CreationSearch, FleetMember, StackInventory
-from driftwarden.fleet.sources import FleetDefinition, StateSource
+from driftwarden.fleet.discovery.comparison import InventoryChanges
+from driftwarden.fleet.discovery.inventory import CreationSearch, FleetMember, StackInventory
+from driftwarden.fleet.discovery.sources import FleetDefinition, StateSource
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.event_sources import get_event_region

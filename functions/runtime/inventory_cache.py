@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 from driftwarden.aws.error_codes import get_error_code
 from driftwarden.core.errors import PublishError
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.fleet.inventory import StackInventory
+from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import logger

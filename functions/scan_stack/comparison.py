@@ -9,7 +9,7 @@ from driftwarden.core.errors import StateBucketNotFound, StateNotFound
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.findings.tracking.evidence import ScanInputs
-from driftwarden.fleet.owners import get_owner_from_tag
+from driftwarden.fleet.discovery.owners import get_owner_from_tag
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanReport
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
@@ -64,7 +64,7 @@ def build_report(context: ScanContext, report: StackReport, *, is_partial: bool 
 def _allows_revert(context: ScanContext, report: StackReport) -> bool:
     """Return whether to offer the gate's revert in a fleet that allows it. The gate checks this again."""
     # Imported lazily: the scanners of listed stacks do not need it.
-    from driftwarden.fleet.reverts import is_protected, is_role_missing
+    from driftwarden.fleet.deployment.reverts import is_protected, is_role_missing
 
     event = context.event
     environment = context.environment

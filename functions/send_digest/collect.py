@@ -14,7 +14,7 @@ from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import locate_history
-from driftwarden.fleet.inventory import StackInventory
+from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding
 from driftwarden.notifications.digest.queue import ChangeBatch
 from driftwarden.notifications.digest.state import DigestState

@@ -11,7 +11,7 @@ from urllib.request import Request, urlopen
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.aws.error_codes import format_aws_error
-from driftwarden.fleet.deployment import stop_running_executions
+from driftwarden.fleet.deployment.lookup import stop_running_executions
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from pydantic import BaseModel, field_validator
 
 from driftwarden.core.settings import TABLE_CONFIG, BucketName
-from driftwarden.fleet.organization import READER_ROLE_NAME
+from driftwarden.fleet.discovery.organization import READER_ROLE_NAME
 
 from .fields import KeyArn, ReadAction, SecretArn
 

@@ -12,8 +12,8 @@ from pydantic import Field, ValidationInfo, field_validator
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.settings import RoleArn, Source
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.reverts import is_protected
-from driftwarden.fleet.sources import FleetDefinition
+from driftwarden.fleet.deployment.reverts import is_protected
+from driftwarden.fleet.discovery.sources import FleetDefinition
 
 from .common import CommonSettings
 from .defaults import DeploymentDefaults

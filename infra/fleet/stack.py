@@ -14,8 +14,8 @@ from constructs import Construct
 from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import SourceKind
-from driftwarden.fleet.deployment import FleetScanTarget
-from driftwarden.fleet.organization import READER_ROLE_NAME
+from driftwarden.fleet.deployment.lookup import FleetScanTarget
+from driftwarden.fleet.discovery.organization import READER_ROLE_NAME
 from driftwarden.reports.storage.keys import DIGEST_QUEUE, FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key
 
 from ..config.layout import get_fleets_stack_name

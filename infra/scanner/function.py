@@ -18,7 +18,7 @@ from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
 from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.installation import INSTALLATION_ENV_VAR
 from driftwarden.core.model import SourceKind
-from driftwarden.fleet.deployment import has_own_name
+from driftwarden.fleet.deployment.lookup import has_own_name
 
 from ..config.models import WatchedStack
 from ..iam.assets import grant_stack_asset_reads

@@ -12,7 +12,7 @@ from pydantic import BaseModel
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.log.event import FindingEvent
-from driftwarden.fleet.report import FleetReport
+from driftwarden.fleet.report.document import FleetReport
 from driftwarden.gate import documents
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.sinks.eventbridge import EventDetail

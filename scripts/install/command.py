@@ -11,8 +11,8 @@ from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
 from driftwarden.core.errors import DeploymentNotFound, DriftwardenError, UsageError
-from driftwarden.fleet.deployment import find_deployment
-from driftwarden.fleet.region_search import RegionCache
+from driftwarden.fleet.deployment.lookup import find_deployment
+from driftwarden.fleet.deployment.region_search import RegionCache
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.version import __version__
 from scripts.install.installer import EMAIL_PARAMETER, InstallPlan, plan_install

@@ -15,9 +15,9 @@ from driftwarden.aws.error_codes import get_error_code
 from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind, StackId
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, describe_deployment
-from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
-from driftwarden.fleet.watched import WatchedStacks
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, describe_deployment
+from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
+from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.gate.client import PlanRecord
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.latest import load_latest_report

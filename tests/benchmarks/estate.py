@@ -40,7 +40,7 @@ _CLOCK_USERS: Final = (
     "coordinate_fleet.discover",
     "coordinate_fleet.summary",
     "coordinate_fleet.schedule",
-    "driftwarden.fleet.marks",
+    "driftwarden.fleet.discovery.marks",
 )
 
 Handler: TypeAlias = Callable[[Any, Any], dict[str, Any]]

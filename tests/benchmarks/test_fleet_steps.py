@@ -23,7 +23,7 @@ from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.fleet.inventory import build_scan_request
+from driftwarden.fleet.discovery.inventory import build_scan_request
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR
 from driftwarden.notifications.digest.queue import ChangeBatch
 from driftwarden.notifications.digest.state import DigestState

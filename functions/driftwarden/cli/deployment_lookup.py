@@ -14,7 +14,7 @@ from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, Depl
 from driftwarden.state.bucket import find_bucket
 
 if TYPE_CHECKING:
-    from driftwarden.fleet.deployment import Deployment
+    from driftwarden.fleet.deployment.lookup import Deployment
     from driftwarden.reports.storage.s3 import ReportBucket
 
 
@@ -72,7 +72,7 @@ class DeploymentLookup:
     @cached_property
     def _result(self) -> Deployment | ConfigurationError:
         # Imported lazily: it is slow to load, and a plain scan of a cdkd stack does not need it.
-        from driftwarden.fleet.deployment import find_deployment
+        from driftwarden.fleet.deployment.lookup import find_deployment
 
         errors = []
         for clients in self.accounts:

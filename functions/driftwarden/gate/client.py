@@ -18,7 +18,7 @@ from driftwarden.core.errors import ConfigurationError, GateError, PlanMismatch,
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.fleet.deployment import find_deployment
+from driftwarden.fleet.deployment.lookup import find_deployment
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import (
     Decision,

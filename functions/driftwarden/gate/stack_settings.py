@@ -11,7 +11,7 @@ from driftwarden.aws.clients import Clients, build_session_name, get_default_cli
 from driftwarden.core.errors import GateError
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import Properties, ResourceState, SourceKind, StackRef
-from driftwarden.fleet.reverts import is_role_missing
+from driftwarden.fleet.deployment.reverts import is_role_missing
 from driftwarden.gate.iam.permission_check import RevertGrants, check_access
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_removal_policy, build_session_policy

@@ -13,7 +13,7 @@ import pytest
 
 from driftwarden.aws.denials import advise_on_denied_read, advise_on_denied_write
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
-from driftwarden.fleet.deployment import FleetScanTarget
+from driftwarden.fleet.deployment.lookup import FleetScanTarget
 from tests.support.cli.deployment_lookup import OUTPUTS, Requests, deny
 from tests.support.cloudformation.account import CUSTOM, Account
 from tests.support.paths import ROOT

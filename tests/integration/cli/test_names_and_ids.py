@@ -12,7 +12,7 @@ import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
-from driftwarden.fleet.deployment import StackScanTarget
+from driftwarden.fleet.deployment.lookup import StackScanTarget
 from driftwarden.gate.client import ApprovalClient
 from tests.support.cli.runner import CliResult
 from tests.support.cloudformation.account import CUSTOM, REGION, SHOP, Account

@@ -10,7 +10,7 @@ import pytest
 
 import process_change_events.routing
 from driftwarden.aws.clients import Clients
-from driftwarden.fleet.alert_state import locate_alert_state
+from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack

@@ -17,7 +17,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, UsageError
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model.facts import Problem
-from driftwarden.fleet.alert_state import AlertState
+from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.notifications.alert.message import MAX_BYTES
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.handlers.fleet import (

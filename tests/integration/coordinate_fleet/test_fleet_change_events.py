@@ -32,7 +32,7 @@ CLOCK_USERS = (
     "coordinate_fleet.summary",
     "coordinate_fleet.schedule",
     "coordinate_fleet.summary",
-    "driftwarden.fleet.marks",
+    "driftwarden.fleet.discovery.marks",
 )
 
 

@@ -13,7 +13,7 @@ from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.fleet import member_accounts
+from driftwarden.fleet.discovery import member_accounts
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts, load_members
 from driftwarden.reports.storage.s3 import ReportBucket

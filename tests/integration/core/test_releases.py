@@ -19,9 +19,9 @@ from driftwarden.findings.model.facts import AccountRecord
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.notices.rules import RuleRecord
 from driftwarden.findings.storage.scan_lease import _StoredLease
-from driftwarden.fleet.alert_state import AlertState
-from driftwarden.fleet.inventory import StackInventory
-from driftwarden.fleet.report import FleetReport
+from driftwarden.fleet.discovery.alert_state import AlertState
+from driftwarden.fleet.discovery.inventory import StackInventory
+from driftwarden.fleet.report.document import FleetReport
 from driftwarden.notifications.digest.queue import ChangeBatch
 from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.document import ScanReport

@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import StackRef
-from driftwarden.fleet.sources import build_fleet_sources
+from driftwarden.fleet.discovery.sources import build_fleet_sources
 from infra.config.models import load_config
 from infra.config.review import iter_warnings, reject_placeholders
 from infra.config.state_file import read_state_file

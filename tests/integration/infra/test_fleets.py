@@ -16,7 +16,7 @@ from aws_cdk import aws_lambda as lambda_
 
 from coordinate_fleet.metrics import compute_metrics
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.fleet.report import build_fleet_report
+from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.notifications.sinks.sns import get_owner_topic_name
 from infra.assets.settings_layer import PACKAGE
 from infra.config.models import DeploymentDefaults, ScheduledFleet, load_config

@@ -13,7 +13,7 @@ from click.testing import CliRunner, Result
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import SourceKind
-from driftwarden.fleet.deployment import describe_deployment
+from driftwarden.fleet.deployment.lookup import describe_deployment
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 from infra.manage import (
     delete_stacks,

@@ -17,7 +17,7 @@ from moto import mock_aws
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.model import SourceKind, StackId
-from driftwarden.fleet.deployment import describe_deployment
+from driftwarden.fleet.deployment.lookup import describe_deployment
 from driftwarden.reports.storage.keys import build_history_key, build_snapshot_backup_key, build_snapshot_key
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.scan.snapshots.secret_hashes import build_encryption_context

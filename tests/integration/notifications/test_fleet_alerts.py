@@ -228,7 +228,7 @@ class TestFailures:
         fleet.subscribe("Shop1")
         sizes = [len(body) for key, body in fleet.account.objects.items() if key.startswith("findings/")]
         with monkeypatch.context() as patch:
-            patch.setattr("driftwarden.fleet.collect.MAX_BYTES_PER_ACCOUNT", sum(sizes) + 2_000)
+            patch.setattr("driftwarden.fleet.report.collect.MAX_BYTES_PER_ACCOUNT", sum(sizes) + 2_000)
             drift, problem = fleet.run()
             assert (drift["stack"], problem["severity"], "Shop0" in problem["text"]) == (
                 "Shop1",

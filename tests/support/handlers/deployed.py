@@ -11,8 +11,8 @@ from pydantic.alias_generators import to_camel
 
 import coordinate_fleet.handler
 import scan_stack.handler
+from driftwarden.fleet.discovery.sources import FleetDefinition
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
-from driftwarden.fleet.sources import FleetDefinition
 
 SCANNER_CLOCK_USERS = tuple(
     f"scan_stack.{name}" for name in ("alerts", "comparison", "context", "rules", "run")

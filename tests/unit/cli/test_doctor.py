@@ -17,8 +17,8 @@ from driftwarden.cli.commands.doctor.run import run_checks
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import NotComparedCause, Outcome, StackRef
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, find_deployment
-from driftwarden.fleet.inventory import FleetMember, StackInventory
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment
+from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from driftwarden.core.model import StackRef
-from driftwarden.fleet.sources import StateSource
+from driftwarden.fleet.discovery.sources import StateSource
 from tests.support.cli.stacks import REGION, CliRunner, build_queue_state, create_queue, put_state
 
 FAMILY = ["Shop", "Shop~Data", "Shop~Data~Queues"]

@@ -13,7 +13,7 @@ from coordinate_fleet import schedule, summary
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind
 from driftwarden.findings.notices.rules import RuleRecord
-from driftwarden.fleet.inventory import FleetMember, StackInventory
+from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from driftwarden.reports.storage.keys import build_stack_path
 from tests.support.notifications.builders import CRITICAL, EARLIER, NOTICE, A, make_finding, make_history
 from tests.support.tables import table

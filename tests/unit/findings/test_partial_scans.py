@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.model import Outcome
 from driftwarden.findings.storage import store as history_store
-from driftwarden.fleet.rows import build_row
+from driftwarden.fleet.report.rows import build_row
 from driftwarden.reports.document import ScanReport
 from tests.support.findings.timelines import (
     HOUR,

@@ -16,8 +16,8 @@ from botocore.exceptions import ConnectionClosedError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, GateError, UnknownPlan
-from driftwarden.fleet.deployment import Deployment
-from driftwarden.fleet.region_search import DescribedStack
+from driftwarden.fleet.deployment.lookup import Deployment
+from driftwarden.fleet.deployment.region_search import DescribedStack
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.client import ApprovalClient, GateResources, PlanRecord
 from driftwarden.gate.documents import Decision, RunOutcome

@@ -20,7 +20,7 @@ from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState
 from driftwarden.findings.model.facts import FactRecord, Problem
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
-from driftwarden.fleet.alert_state import AlertState
+from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import DeliveryPlan, decide
 from driftwarden.notifications.recording import record_updates

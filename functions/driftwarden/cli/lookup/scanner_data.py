@@ -18,7 +18,7 @@ from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.model import SourceKind, StackId, StackState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
-from driftwarden.fleet.watched import WatchedStacks
+from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.organization import load_members

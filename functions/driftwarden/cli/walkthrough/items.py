@@ -16,7 +16,7 @@ from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_supported_history
-from driftwarden.fleet.report import FindingRow, FleetReport
+from driftwarden.fleet.report.document import FindingRow, FleetReport
 from driftwarden.reports.display import format_location, sort_findings
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import get_default_clients
-from driftwarden.fleet.collect import StoredResults
-from driftwarden.fleet.report import build_fleet_report
+from driftwarden.fleet.report.collect import StoredResults
+from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.commands import list_rows, run_status

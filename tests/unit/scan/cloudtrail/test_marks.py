@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import ResourceState
-from driftwarden.fleet.marks import read_marks
+from driftwarden.fleet.discovery.marks import read_marks
 from driftwarden.scan.cloudtrail.attribution.operations import is_configuration_change
 from driftwarden.scan.cloudtrail.marks import RegionMarks, list_record_marks, list_resource_marks
 

@@ -23,8 +23,8 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SourceKind
 from driftwarden.core.property_paths import is_within
 from driftwarden.findings.storage.store import load_history
-from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
-from driftwarden.fleet.watched import WatchedStacks
+from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
+from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.remediation.accept import build_entry, find_refusal
 from driftwarden.reports.display import format_location
 from driftwarden.reports.storage.s3 import ReportBucket

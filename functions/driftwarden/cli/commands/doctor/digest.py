@@ -9,7 +9,7 @@ from driftwarden.cli.commands.doctor.check import Check
 from driftwarden.cli.commands.doctor.monitoring import list_scheduled_arns
 from driftwarden.core.deployment_outputs import DIGEST_OUTPUT
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.fleet.deployment import Deployment
+from driftwarden.fleet.deployment.lookup import Deployment
 from driftwarden.notifications.digest.state import MAX_DIGEST_INTERVAL, DigestState
 from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket

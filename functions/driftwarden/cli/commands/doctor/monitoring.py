@@ -21,7 +21,7 @@ from driftwarden.core.deployment_outputs import (
 )
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.installation import Installation
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.notifications.sinks.sns import get_owner_topic_prefix, is_confirmed, iter_subscriptions
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 

@@ -21,7 +21,7 @@ from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.errors import ConfigurationError, CredentialsError
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
-from driftwarden.fleet.deployment import (
+from driftwarden.fleet.deployment.lookup import (
     FleetScanTarget,
     StackScanTarget,
     find_deployment,

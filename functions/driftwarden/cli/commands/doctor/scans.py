@@ -16,7 +16,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import LATEST
 from driftwarden.reports.storage.latest import load_latest_reports

@@ -17,7 +17,7 @@ from driftwarden.core.errors import StateBucketNotFound
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.scan.sources import open_source
 from driftwarden.state.keys import DEFAULT_PREFIX
 

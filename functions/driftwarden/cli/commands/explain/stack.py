@@ -20,10 +20,10 @@ from driftwarden.core.stack_query import StackQuery
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_supported_history
-from driftwarden.fleet.alert_state import locate_alert_state
-from driftwarden.fleet.deployment import FleetScanTarget, ScanTarget
+from driftwarden.fleet.deployment.lookup import FleetScanTarget, ScanTarget
+from driftwarden.fleet.deployment.watched import WatchedStacks
+from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.fleet.settings import ScannerSettings
-from driftwarden.fleet.watched import WatchedStacks
 from driftwarden.notifications.reasons import explain_alerts
 from driftwarden.notifications.situation import Situation
 from driftwarden.reports.storage.keys import HISTORIES, build_stack_path

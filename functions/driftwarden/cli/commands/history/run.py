@@ -25,8 +25,8 @@ from driftwarden.findings.log.objects import LogObject, list_log
 from driftwarden.findings.log.outbox import queue_events
 from driftwarden.findings.model.finding import END_REASONS, FindingState
 from driftwarden.findings.storage.store import load_history
-from driftwarden.fleet.collect import StoredResults, load_summaries
-from driftwarden.fleet.filters import StackFilter
+from driftwarden.fleet.deployment.filters import StackFilter
+from driftwarden.fleet.report.collect import StoredResults, load_summaries
 from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG
 from driftwarden.reports.storage.s3 import ReportBucket
 

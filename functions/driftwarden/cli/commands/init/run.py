@@ -21,7 +21,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.core.settings import SUBSCRIBER_FORMAT
 from driftwarden.core.stack_query import ALL_REGIONS
-from driftwarden.fleet.deployment import find_deployment
+from driftwarden.fleet.deployment.lookup import find_deployment
 from driftwarden.state.keys import DEFAULT_PREFIX
 
 _HEADER: Final = """# Written by `driftwarden init`. All settings: docs/reference/configuration.md

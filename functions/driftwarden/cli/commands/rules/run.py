@@ -16,7 +16,7 @@ from driftwarden.core.errors import StateConflict
 from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.rule_file import RuleFile, parse_rule_file
 from driftwarden.core.text_files import read_text
-from driftwarden.fleet.deployment import StackScanTarget
+from driftwarden.fleet.deployment.lookup import StackScanTarget
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem
 from driftwarden.state.bucket import FetchedObject
 

@@ -34,10 +34,10 @@ from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.storage.store import load_history, load_supported_history
-from driftwarden.fleet.alert_state import locate_alert_state, parse_stack_paths
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, translate_aws_errors
-from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
-from driftwarden.fleet.watched import WatchedStacks
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, translate_aws_errors
+from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
+from driftwarden.fleet.deployment.watched import WatchedStacks
+from driftwarden.fleet.discovery.alert_state import locate_alert_state, parse_stack_paths
 from driftwarden.notifications.sinks.sns import (
     find_alerts_topic,
     get_owner_topic_prefix,

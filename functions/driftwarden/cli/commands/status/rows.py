@@ -7,7 +7,7 @@ from typing import Final
 
 from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.fleet.report import FindingRow, FleetReport, StackRow, UnwatchedItem
+from driftwarden.fleet.report.document import FindingRow, FleetReport, StackRow, UnwatchedItem
 
 CSV_COLUMNS: Final = (
     "severity",

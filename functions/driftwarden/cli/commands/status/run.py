@@ -24,13 +24,19 @@ from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.log.event import FindingEvent
 from driftwarden.findings.model.finding import NO_RESOURCE_TYPE
-from driftwarden.fleet.account_check import check_account
-from driftwarden.fleet.download import download_pages
-from driftwarden.fleet.filters import StackFilter
-from driftwarden.fleet.page import render_fleet_page
-from driftwarden.fleet.report import FindingRow, FleetReport, StackRow, UnreadableSource, build_fleet_report
-from driftwarden.fleet.sources import StateSource
-from driftwarden.fleet.status import EstateStatus, find_unused_rules, load_status
+from driftwarden.fleet.deployment.account_check import check_account
+from driftwarden.fleet.deployment.filters import StackFilter
+from driftwarden.fleet.deployment.status import EstateStatus, find_unused_rules, load_status
+from driftwarden.fleet.discovery.sources import StateSource
+from driftwarden.fleet.report.document import (
+    FindingRow,
+    FleetReport,
+    StackRow,
+    UnreadableSource,
+    build_fleet_report,
+)
+from driftwarden.fleet.report.download import download_pages
+from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.gate.documents import SHORT_ID_LENGTH
 from driftwarden.gate.event_log import list_open_requests
 from driftwarden.reports.formats.csv import render_table

@@ -9,7 +9,7 @@ from typing import Final
 
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.fleet.inventory import (
+from driftwarden.fleet.discovery.inventory import (
     DiscoveryFailure,
     MemberAccounts,
 )

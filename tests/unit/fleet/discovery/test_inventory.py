@@ -15,11 +15,11 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.findings.model.facts import Problem
-from driftwarden.fleet.alert_state import AlertState
-from driftwarden.fleet.discovery import InventoryChanges, refresh_inventory
-from driftwarden.fleet.inventory import MemberAccounts, StackInventory
-from driftwarden.fleet.listing import StackListing, list_source_stacks
-from driftwarden.fleet.sources import StateSource, build_fleet_sources
+from driftwarden.fleet.discovery.alert_state import AlertState
+from driftwarden.fleet.discovery.comparison import InventoryChanges, refresh_inventory
+from driftwarden.fleet.discovery.inventory import MemberAccounts, StackInventory
+from driftwarden.fleet.discovery.listing import StackListing, list_source_stacks
+from driftwarden.fleet.discovery.sources import StateSource, build_fleet_sources
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.recording import record_updates
 from driftwarden.notifications.updates import list_updates

@@ -10,7 +10,7 @@ from pydantic import Field
 from driftwarden.core.model import StackId
 from driftwarden.findings.model.facts import FactRecord
 from driftwarden.findings.storage.store import StoredRecord, locate_record
-from driftwarden.fleet.inventory import StackInventory
+from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.reports.storage.keys import build_fleet_key, build_stack_path, parse_stack_key
 from driftwarden.reports.storage.s3 import ReportBucket
 

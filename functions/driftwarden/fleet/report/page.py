@@ -13,7 +13,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel
-from driftwarden.fleet.report import GOOD, LEVELS, FindingRow, FleetReport, StackRow
+from driftwarden.fleet.report.document import GOOD, LEVELS, FindingRow, FleetReport, StackRow
 from driftwarden.reports.sentence import remove_details
 
 MAX_ROWS: Final = 1_000

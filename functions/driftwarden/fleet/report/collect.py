@@ -20,8 +20,8 @@ from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.findings.tracking.evidence import ScanEvidence
-from driftwarden.fleet.report import FleetReport, StackRow
-from driftwarden.fleet.rows import build_row, build_unscanned_row, mark_not_scanned
+from driftwarden.fleet.report.document import FleetReport, StackRow
+from driftwarden.fleet.report.rows import build_row, build_unscanned_row, mark_not_scanned
 from driftwarden.reports.storage.keys import FLEETS, HISTORIES, LATEST, parse_stack_key
 from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import ReportBucket

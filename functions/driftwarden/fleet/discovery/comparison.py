@@ -17,7 +17,7 @@ from typing import Any, Final
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId, StackRef
-from driftwarden.fleet.inventory import (
+from driftwarden.fleet.discovery.inventory import (
     NEW_ACCOUNT_SUFFIX,
     REGION_SEPARATOR,
     DiscoveryFailure,
@@ -25,8 +25,8 @@ from driftwarden.fleet.inventory import (
     MemberAccounts,
     StackInventory,
 )
-from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, is_valid_ref
-from driftwarden.fleet.sources import StateSource
+from driftwarden.fleet.discovery.listing import WHOLE_SOURCE, StackListing, is_valid_ref
+from driftwarden.fleet.discovery.sources import StateSource
 from driftwarden.reports.document import Notice
 
 _UNKNOWN_TIME: Final = ""

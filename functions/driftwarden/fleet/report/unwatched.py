@@ -9,8 +9,8 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
-from driftwarden.fleet.organization import iter_active_accounts
-from driftwarden.fleet.report import UnreadableSource, UnwatchedItem
+from driftwarden.fleet.discovery.organization import iter_active_accounts
+from driftwarden.fleet.report.document import UnreadableSource, UnwatchedItem
 
 _STATE_BUCKET_PREFIX: Final = "cdkd-state-"
 """Prefix of cdkd's default state bucket names."""

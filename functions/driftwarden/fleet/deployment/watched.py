@@ -11,9 +11,9 @@ from driftwarden.core.errors import StackNotWatched
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.stack_query import StackQuery
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget
-from driftwarden.fleet.inventory import StackInventory
-from driftwarden.fleet.sources import FleetDefinition
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
+from driftwarden.fleet.discovery.inventory import StackInventory
+from driftwarden.fleet.discovery.sources import FleetDefinition
 from driftwarden.reports.storage.keys import FLEETS, HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 

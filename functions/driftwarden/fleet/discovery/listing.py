@@ -21,7 +21,7 @@ from driftwarden.core.errors import DriftwardenError, StateBucketNotFound, State
 from driftwarden.core.installation import Installation, get_installation
 from driftwarden.core.model import REGION_PATTERN, SourceKind, StackRef
 from driftwarden.core.stack_query import is_pattern
-from driftwarden.fleet.sources import StateSource
+from driftwarden.fleet.discovery.sources import StateSource
 from driftwarden.reports.storage.keys import encode_segment
 from driftwarden.scan.sources import open_source
 from driftwarden.state.source import StackSource

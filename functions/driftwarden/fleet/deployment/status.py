@@ -13,16 +13,16 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.rules.exclusions import Exclusion, find_exclusion
 from driftwarden.findings.notices.rules import IGNORE_EFFECT, RuleRecord
-from driftwarden.fleet.collect import StoredResults, load_summaries
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget
-from driftwarden.fleet.report import (
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
+from driftwarden.fleet.report.collect import StoredResults, load_summaries
+from driftwarden.fleet.report.document import (
     DESTROYED_RETENTION,
     FleetReport,
     StackRow,
     UnreadableSource,
     UnwatchedItem,
 )
-from driftwarden.fleet.rows import mark_excluded
+from driftwarden.fleet.report.rows import mark_excluded
 from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
 

@@ -9,16 +9,16 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.rules.exclusions import find_exclusion
-from driftwarden.fleet.deployment import has_own_name
-from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, list_source_stacks
-from driftwarden.fleet.report import (
+from driftwarden.fleet.deployment.lookup import has_own_name
+from driftwarden.fleet.deployment.status import (
+    EstateStatus,
+)
+from driftwarden.fleet.discovery.listing import WHOLE_SOURCE, StackListing, list_source_stacks
+from driftwarden.fleet.discovery.sources import StateSource
+from driftwarden.fleet.report.document import (
     StackRow,
     UnreadableSource,
     UnwatchedItem,
-)
-from driftwarden.fleet.sources import StateSource
-from driftwarden.fleet.status import (
-    EstateStatus,
 )
 
 

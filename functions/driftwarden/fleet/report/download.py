@@ -10,8 +10,8 @@ from typing import Final
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.findings.storage.store import load_history
-from driftwarden.fleet.page import render_fleet_page
-from driftwarden.fleet.report import FleetReport, StackRow
+from driftwarden.fleet.report.document import FleetReport, StackRow
+from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.reports.formats import html
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.latest import load_latest_report

@@ -26,8 +26,8 @@ from driftwarden.core.deployment_outputs import (
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, UsageError
 from driftwarden.core.installation import TEMPLATE_REFUSAL, Installation
 from driftwarden.core.model import SourceKind, StackId, StackRef
-from driftwarden.fleet.inventory import StackInventory
-from driftwarden.fleet.region_search import DescribedStack, describe_stack, find_main_stack
+from driftwarden.fleet.deployment.region_search import DescribedStack, describe_stack, find_main_stack
+from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 

@@ -11,7 +11,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory, LastScan
-from driftwarden.fleet.report import FindingRow, StackRow
+from driftwarden.fleet.report.document import FindingRow, StackRow
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.display import format_suppression

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.fleet.owners import get_owner_from_tag
+from driftwarden.fleet.discovery.owners import get_owner_from_tag
 
 TEAM_TAGS = [{"Key": "team", "Value": "shop"}]
 

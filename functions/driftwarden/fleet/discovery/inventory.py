@@ -15,7 +15,7 @@ from driftwarden.core.rules.alert_settings import AlertSettingsMixin
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import VersionedModel
-from driftwarden.fleet.listing import DENIED_REGION
+from driftwarden.fleet.discovery.listing import DENIED_REGION
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.unmanaged.watchlist import UnmanagedResource
 
