@@ -33,9 +33,9 @@ from driftwarden.reports.storage.keys import (
     parse_stack_key,
 )
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.snapshots.document import parse_snapshot
 from driftwarden.scan.snapshots.inherited_keys import get_key_owner
-from driftwarden.scan.snapshots.secret_hashes import build_encryption_context, decrypt_key
+from driftwarden.scan.snapshots.storage.document import parse_snapshot
+from driftwarden.scan.snapshots.storage.secret_hashes import build_encryption_context, decrypt_key
 
 
 class _CopyResult(Enum):

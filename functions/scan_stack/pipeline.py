@@ -29,7 +29,7 @@ from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
 from driftwarden.scan.resource.costly_reads import describe_omitted_reads
 from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.outdated_values import omit_outdated_values
+from driftwarden.scan.snapshots.deploys.outdated_values import omit_outdated_values
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import scan_stacks

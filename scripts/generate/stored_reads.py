@@ -41,7 +41,7 @@ from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_declared_type
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import build_uncompared_result
-from driftwarden.scan.snapshots.undeclared_values import read_undeclared_values
+from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values
 from scripts.generate.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
 from scripts.generate.service_models import build_random_response
 from scripts.generate.stub_reads import TOKEN_FIELD, build_physical_id, build_properties

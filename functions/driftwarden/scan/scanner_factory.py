@@ -17,7 +17,7 @@ from driftwarden.scan.read.scheduler import ReadScheduler
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import read_recorded_sources
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.acceptances import find_accepted_captures
+from driftwarden.scan.snapshots.open_findings.acceptances import find_accepted_captures
 from driftwarden.secrets import ReferenceResolver
 
 

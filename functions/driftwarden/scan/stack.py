@@ -33,7 +33,7 @@ from driftwarden.scan.resource.secret_sources import read_other_sources, registe
 from driftwarden.scan.resource.unsettled import exclude_unsettled
 from driftwarden.scan.scanner_factory import create_scanners
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects, has_uncertain_values
+from driftwarden.scan.snapshots.deploys.failed_stacks import exclude_failure_effects, has_uncertain_values
 from driftwarden.secrets import LiveResolver, Redactor
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"

@@ -28,8 +28,8 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
-from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.scan.snapshots.move_index import StoredMoveIndex
+from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.ownership.index_format import _Header

@@ -9,7 +9,7 @@ import boto3
 import pytest
 
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
-from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.gate.actions import capture, get_tags, open_request
 from tests.support.gate.harness import GateHarness

@@ -19,8 +19,8 @@ from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.fleet.deployment.lookup import describe_deployment
 from driftwarden.reports.storage.keys import build_history_key, build_snapshot_backup_key, build_snapshot_key
-from driftwarden.scan.snapshots.document import StackSnapshot
-from driftwarden.scan.snapshots.secret_hashes import build_encryption_context
+from driftwarden.scan.snapshots.storage.document import StackSnapshot
+from driftwarden.scan.snapshots.storage.secret_hashes import build_encryption_context
 from infra.manage import deploy
 from infra.migration import copy_retained_data, load_retained_data
 from tests.support.cli.runner import invoke_cli_without_capsys, use_fake_credentials

@@ -18,7 +18,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from driftwarden.state.lock import LockStatus
 from scan_stack.partial import MAX_POSTPONEMENTS
 from tests.support.handlers.partial_scan_stack import SECRET, STATE_PREFIX, PartialScanStack, make_write, shop

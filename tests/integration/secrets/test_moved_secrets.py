@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from driftwarden.reports.formats import FORMATS
-from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack, use_physical_ids
 from tests.support.gate.step_functions import ACCOUNT
 from tests.support.leaks.canaries import make_canary

@@ -41,8 +41,8 @@ from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
-from driftwarden.scan.snapshots.document import ResourceSnapshot
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 from driftwarden.secrets import OfflineResolver
 
 SOURCES = ("cdkd", "cloudformation")

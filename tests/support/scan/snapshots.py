@@ -37,11 +37,11 @@ from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, create
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.correct_values import hash_correct_values
-from driftwarden.scan.snapshots.deployments import describe_deployment
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.origin import OriginFinder
-from driftwarden.scan.snapshots.undeclared_values import read_undeclared_values
+from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.values.correct_values import hash_correct_values
+from driftwarden.scan.snapshots.values.deployments import describe_deployment
+from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values
 from driftwarden.secrets import OfflineResolver
 
 QUEUE = "AWS::SQS::Queue"

@@ -19,7 +19,7 @@ def test_every_package_selects_tests_for_a_new_module() -> None:
 @pytest.mark.parametrize(
     ("module", "test"),
     [
-        (f"{CORE}/scan/snapshots/store.py", "unit/scan/snapshots/test_undeclared_values.py"),
+        (f"{CORE}/scan/snapshots/store.py", "unit/scan/snapshots/values/test_undeclared_values.py"),
         (f"{CORE}/scan/snapshots/open_findings/checker.py", "integration/scan/snapshots/test_deploys.py"),
         (f"{CORE}/resources/services/sqs.py", "integration/resources/services/test_sqs_and_sns.py"),
         (f"{CORE}/resources/services/sqs.py", "unit/resources/test_declarations.py"),

@@ -32,7 +32,7 @@ from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
 from driftwarden.scan.evaluate.custom_resources import CustomResources
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.acceptances import list_acceptances
+from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 
 _LEFT_TO_TOOL_ROLE: Final = Safeguard(
     "an ignore rule leaves this path to a tool's role",

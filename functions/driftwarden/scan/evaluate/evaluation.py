@@ -57,7 +57,7 @@ from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.unsettled import UNSETTLED_REASON, find_unsettled
-from driftwarden.scan.snapshots.acceptances import list_acceptances
+from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.secrets.output.findings import exposes_credential
 from driftwarden.secrets.output.physical_ids import list_secret_ids, mask_physical_id

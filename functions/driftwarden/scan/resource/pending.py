@@ -4,7 +4,7 @@ Suppose that a deploy changes a database's class from small to large, without `A
 maintenance window, the live class is small and the pending one is large. That is as deployed. With a pending
 class of medium, small is drift.
 
-A snapshot can show that the live value is an edit all the same (see `scan/snapshots/pending.py`).
+A snapshot can show that the live value is an edit all the same (see `scan/snapshots/deploys/pending.py`).
 """
 
 from __future__ import annotations

@@ -44,7 +44,8 @@ class ResourceScanResult:
         used_prefetch: Whether the result relies on prefetched or inferred responses.
         code_hash: A function's `CodeSha256`. Empty if the read returned none, and None if the read failed.
         code_check: Set once the code was compared with the template (see `code.py`).
-        is_failure_checked: Whether `snapshots/failed_stacks.py` has removed what a failed operation explains.
+        is_failure_checked: Whether `snapshots/deploys/failed_stacks.py` has removed what a failed operation
+            explains.
         unsettled_paths: The differences that a failed cdkd update may explain. Set by the same step.
         decisions: Why the other values are not differences, if the scanner `records_decisions`.
         origins: Why a deploy explains a changed value, or does not (see `snapshots/origin.py`).

@@ -35,8 +35,8 @@ def find_unsettled(record: ResourceState, path: Path) -> set[str]:
 def exclude_unsettled(result: ResourceScanResult, *, strict: bool) -> ResourceScanResult:
     """Return the result with a fixable gap in place of the differences that the failed update may explain.
 
-    A `strict` scan keeps those that `snapshots/failed_stacks.py` took for edits, such as a critical one. Any
-    other scan must agree with `cdkd drift`, and keeps none.
+    A `strict` scan keeps those that `snapshots/deploys/failed_stacks.py` took for edits, such as a critical
+    one. Any other scan must agree with `cdkd drift`, and keeps none.
     """
     found = [item for item in result.differences if not item.suppression]
     uncertain = [item for item in found if find_unsettled(result.record, item.path)]

@@ -1,19 +1,22 @@
 """Detects changes to the live values that no template records, by comparing with earlier scans.
 
-`document.py` has the stored format of a snapshot.
+`storage/document.py` has the stored format of a snapshot.
 
 The scanner enters through `store.py`. The command and the gate use `reader.py`, which saves nothing. Both
-load the hashes of known secrets (`secret_hashes.py`), and then run `diff.py` for each resource:
+load the hashes of known secrets (`storage/secret_hashes.py`), and then run `diff.py` for each resource:
 
-1. Decide what to expect (`expected_values.py`). After a deploy, take new values (`deployments.py`), but
-   keep the earlier values that the deploy does not explain (`deployment_change.py`, `absorbed.py`).
-2. Compare (`read_comparison.py`) the undeclared values with the stored ones (`undeclared_comparison.py`), and
-   the values that we cannot resolve with their hashes (`hidden_changes.py`, `hidden_policies.py`).
-3. Set aside what a deploy changed (`side_effect_filter.py`, `side_effects.py`), or a failed one left
-   (`failed_stacks.py`), what AWS is still applying (`pending.py`), and what this release reads for the first
-   time (`new_reads.py`).
+1. Decide what to expect (`expected_values.py`). After a deploy, take new values (`values/deployments.py`),
+   but keep the earlier values that the deploy does not explain (`deploys/deployment_change.py`,
+   `deploys/absorbed.py`).
+2. Compare (`read_comparison.py`) the undeclared values with the stored ones
+   (`values/undeclared_comparison.py`), and the values that we cannot resolve with their hashes
+   (`hidden/changes.py`, `hidden/policies.py`).
+3. Set aside what a deploy changed (`side_effect_filter.py`, `deploys/side_effects.py`), or a failed one left
+   (`deploys/failed_stacks.py`), what AWS is still applying (`deploys/pending.py`), and what this release
+   reads for the first time (`new_reads.py`).
 4. Decide whether the findings of earlier scans are still open (`open_findings/`).
-5. Record what the next scan needs (`updates.py`, `acceptances.py`, `correct_values.py`).
+5. Record what the next scan needs (`values/updates.py`, `open_findings/acceptances.py`,
+   `values/correct_values.py`).
 
 Steps 1 to 4 only find the evidence of a deploy. `origin.py` decides whether that explains a changed value.
 A resource that comes from another stack brings its snapshot and findings (`moves.py`, `inherited_keys.py`).

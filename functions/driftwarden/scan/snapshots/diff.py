@@ -23,30 +23,30 @@ from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.acceptances import iter_ended
-from driftwarden.scan.snapshots.correct_values import hash_correct_values
-from driftwarden.scan.snapshots.deployments import identify_resource, replace_undeclared_value
-from driftwarden.scan.snapshots.document import (
-    DeploymentSnapshot,
-    FailureSnapshot,
-    RecordedOrigin,
-    ResourceSnapshot,
-)
-from driftwarden.scan.snapshots.expected_values import ExpectedValues, ExpectedValuesBuilder, create_snapshot
-from driftwarden.scan.snapshots.failed_stacks import (
+from driftwarden.scan.snapshots.deploys.failed_stacks import (
     FailureFilter,
     get_last_deployed,
     identify_failure,
     select_snapshot,
 )
+from driftwarden.scan.snapshots.deploys.outdated_values import mark_outdated_values
+from driftwarden.scan.snapshots.deploys.pending import PendingDeploy, is_stabilizing
+from driftwarden.scan.snapshots.expected_values import ExpectedValues, ExpectedValuesBuilder, create_snapshot
 from driftwarden.scan.snapshots.new_reads import NewReadAdopter
+from driftwarden.scan.snapshots.open_findings.acceptances import iter_ended
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import OriginFinder
-from driftwarden.scan.snapshots.outdated_values import mark_outdated_values
-from driftwarden.scan.snapshots.pending import PendingDeploy, is_stabilizing
 from driftwarden.scan.snapshots.read_comparison import ComparedRead, ReadComparison
 from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects, SideEffectFilter
-from driftwarden.scan.snapshots.updates import (
+from driftwarden.scan.snapshots.storage.document import (
+    DeploymentSnapshot,
+    FailureSnapshot,
+    RecordedOrigin,
+    ResourceSnapshot,
+)
+from driftwarden.scan.snapshots.values.correct_values import hash_correct_values
+from driftwarden.scan.snapshots.values.deployments import identify_resource, replace_undeclared_value
+from driftwarden.scan.snapshots.values.updates import (
     forget_values,
     record_code,
     record_ended_acceptances,

@@ -15,14 +15,14 @@ from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.absorbed import restore_absorbed
-from driftwarden.scan.snapshots.deployment_change import DeploymentChange
-from driftwarden.scan.snapshots.deployments import describe_deployment
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.deploys.absorbed import restore_absorbed
+from driftwarden.scan.snapshots.deploys.deployment_change import DeploymentChange
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import OriginFinder
-from driftwarden.scan.snapshots.undeclared_values import read_undeclared_values
-from driftwarden.scan.snapshots.updates import (
+from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.values.deployments import describe_deployment
+from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values
+from driftwarden.scan.snapshots.values.updates import (
     complete_stamp,
     follow_deploy,
     follow_stack_tags,

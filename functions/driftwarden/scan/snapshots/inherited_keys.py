@@ -15,8 +15,8 @@ from driftwarden.core.model import StackId, StackRef
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
-from driftwarden.scan.snapshots.document import InheritedKey, ResourceSnapshot, StackSnapshot
-from driftwarden.scan.snapshots.secret_hashes import SecretHashes
+from driftwarden.scan.snapshots.storage.document import InheritedKey, ResourceSnapshot, StackSnapshot
+from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes
 from driftwarden.secrets.output.declaration_hashes import hash_value
 
 

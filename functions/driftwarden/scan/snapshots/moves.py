@@ -31,16 +31,16 @@ from driftwarden.reports.storage.keys import build_snapshot_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.registry import select_reader
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.deployments import build_stamp, identify_resource
-from driftwarden.scan.snapshots.document import (
+from driftwarden.scan.snapshots.deploys.failed_stacks import get_last_deployed
+from driftwarden.scan.snapshots.inherited_keys import inherit_key, list_used_keys
+from driftwarden.scan.snapshots.move_index import RENEWAL_INTERVAL, MoveIndex
+from driftwarden.scan.snapshots.storage.document import (
     DepartedResource,
     ResourceSnapshot,
     StackSnapshot,
     parse_snapshot,
 )
-from driftwarden.scan.snapshots.failed_stacks import get_last_deployed
-from driftwarden.scan.snapshots.inherited_keys import inherit_key, list_used_keys
-from driftwarden.scan.snapshots.move_index import RENEWAL_INTERVAL, MoveIndex
+from driftwarden.scan.snapshots.values.deployments import build_stamp, identify_resource
 from driftwarden.secrets.output.declaration_hashes import hash_value
 
 log = logging.getLogger(__name__)

@@ -25,11 +25,11 @@ from driftwarden.core.model import ABSENT, UNKNOWN, SeverityLevel
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.correct_values import sort_lists
-from driftwarden.scan.snapshots.document import AdoptedValue
 from driftwarden.scan.snapshots.expected_values import ExpectedValues
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.read_comparison import ComparedRead
+from driftwarden.scan.snapshots.storage.document import AdoptedValue
+from driftwarden.scan.snapshots.values.correct_values import sort_lists
 
 _MAX_WAIT: Final = timedelta(days=2)
 """Allows for a fleet's daily full scan. While a read is denied for longer, anyone may have added a value."""

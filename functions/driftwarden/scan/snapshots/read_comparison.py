@@ -12,16 +12,20 @@ from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.absorbed import mark_absorbed
-from driftwarden.scan.snapshots.acceptances import list_acceptances
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, ForeignPolicySnapshot, UnresolvedSnapshot
+from driftwarden.scan.snapshots.deploys.absorbed import mark_absorbed
 from driftwarden.scan.snapshots.expected_values import ExpectedValues
-from driftwarden.scan.snapshots.hidden_changes import HiddenChanges, excuse_unavailable, find_hidden_changes
-from driftwarden.scan.snapshots.hidden_hashes import HashChecker
-from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
+from driftwarden.scan.snapshots.hidden.changes import HiddenChanges, excuse_unavailable, find_hidden_changes
+from driftwarden.scan.snapshots.hidden.hashes import HashChecker
+from driftwarden.scan.snapshots.hidden.policies import check_hidden_policies
+from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
-from driftwarden.scan.snapshots.undeclared_comparison import UndeclaredComparison
+from driftwarden.scan.snapshots.storage.document import (
+    DeploymentSnapshot,
+    ForeignPolicySnapshot,
+    UnresolvedSnapshot,
+)
+from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -21,12 +21,12 @@ from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.deployments import follow_resources
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
-from driftwarden.scan.snapshots.document import StackSnapshot, parse_snapshot
 from driftwarden.scan.snapshots.inherited_keys import InheritedKeys
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.secret_hashes import SecretHashes, decrypt_key
+from driftwarden.scan.snapshots.storage.document import StackSnapshot, parse_snapshot
+from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes, decrypt_key
+from driftwarden.scan.snapshots.values.deployments import follow_resources
 
 NOT_CHECKED = "Changes that only a snapshot shows, such as a changed secret value, were not checked."
 

@@ -24,16 +24,16 @@ from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.document import (
-    SideEffects,
-)
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
-from driftwarden.scan.snapshots.redeclared import record_open_finding
+from driftwarden.scan.snapshots.storage.document import (
+    SideEffects,
+)
+from driftwarden.scan.snapshots.values.redeclared import record_open_finding
 
 if TYPE_CHECKING:
     from driftwarden.scan.cloudtrail.event_history import EventHistory
-    from driftwarden.scan.snapshots.side_effects import SideEffectChecker
+    from driftwarden.scan.snapshots.deploys.side_effects import SideEffectChecker
 
 
 @dataclass(frozen=True)
@@ -127,7 +127,7 @@ class SideEffectFilter:
     @cached_property
     def _checker(self) -> SideEffectChecker:
         # Imported lazily: most deployments change no undeclared value.
-        from driftwarden.scan.snapshots.side_effects import SideEffectChecker
+        from driftwarden.scan.snapshots.deploys.side_effects import SideEffectChecker
 
         return SideEffectChecker(self.scanner, self.history, self.events, self.now)
 

@@ -30,16 +30,16 @@ from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import read_relatives
-from driftwarden.scan.snapshots.acceptances import list_acceptances
-from driftwarden.scan.snapshots.bucket_objects import SnapshotObjects
-from driftwarden.scan.snapshots.deployments import follow_resources
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
-from driftwarden.scan.snapshots.document import ResourceSnapshot, StackSnapshot
-from driftwarden.scan.snapshots.hash_key import HashKey
 from driftwarden.scan.snapshots.inherited_keys import InheritedKeys
 from driftwarden.scan.snapshots.moves import MoveTracker
+from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.secret_hashes import SecretHashes
+from driftwarden.scan.snapshots.storage.bucket_objects import SnapshotObjects
+from driftwarden.scan.snapshots.storage.document import ResourceSnapshot, StackSnapshot
+from driftwarden.scan.snapshots.storage.hash_key import HashKey
+from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes
+from driftwarden.scan.snapshots.values.deployments import follow_resources
 
 log = logging.getLogger(__name__)
 

@@ -14,7 +14,7 @@ from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.core.findings import Finding, Source
 from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.core.property_paths import iter_leaves, map_leaves
-from driftwarden.scan.snapshots.undeclared_values import is_externally_managed
+from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scan.harmful_changes import CASES, PROTECTIONS, build_properties
 from tests.support.scanners import make_record

@@ -15,9 +15,14 @@ from driftwarden.core.findings import DriftPolicy, Source
 from driftwarden.core.model import UNKNOWN, Acceptance, CurrentOutputs, FailedOperation, Outcome, StateOrigin
 from driftwarden.scan.resource.result import build_uncompared_result
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
-from driftwarden.scan.snapshots.document import FailureSnapshot, OpenFinding, ResourceSnapshot, SideEffects
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects
+from driftwarden.scan.snapshots.storage.document import (
+    FailureSnapshot,
+    OpenFinding,
+    ResourceSnapshot,
+    SideEffects,
+)
 from tests.support.scan.snapshots import FUNCTION, MONDAY, NOW, TIMEOUT, TUESDAY, Scan, build_record
 
 IT = frozenset({"It"})

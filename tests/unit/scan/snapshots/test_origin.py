@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import Provenance
-from driftwarden.scan.snapshots.document import ResourceSnapshot
 from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, OriginKind, find_origin
+from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record
 

@@ -10,8 +10,8 @@ import pytest
 
 from driftwarden.core.model import ResourceState
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.document import MAX_SECRET_HASHES
-from driftwarden.scan.snapshots.secret_hashes import SecretHashes
+from driftwarden.scan.snapshots.storage.document import MAX_SECRET_HASHES
+from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes
 from driftwarden.secrets import Redactor, mask_value, resolve_baseline
 from driftwarden.secrets.by_value.hashes import HashMatcher, hash_secret
 from driftwarden.secrets.output.moved import mask_moved_secrets

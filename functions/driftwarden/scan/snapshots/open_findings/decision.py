@@ -194,7 +194,8 @@ class FindingDecider:
 def end_unread(finding: TrackedFinding, outcome: Outcome) -> FindingEnd | None:
     """Return the end of a finding whose resource was not read, or None if it stays open.
 
-    A missing resource is clean if CloudFormation tried to delete it (see `scan/snapshots/failed_stacks.py`).
+    A missing resource is clean if CloudFormation tried to delete it (see
+    `scan/snapshots/deploys/failed_stacks.py`).
     """
     if outcome is Outcome.CLEAN or (finding.path and outcome is Outcome.DELETED):
         return _DELETED

@@ -33,7 +33,7 @@ from driftwarden.scan.snapshots.open_findings.live_values import (
     read_live_value,
 )
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding
-from driftwarden.scan.snapshots.redeclared import record_open_finding
+from driftwarden.scan.snapshots.values.redeclared import record_open_finding
 from driftwarden.secrets import MASK
 
 

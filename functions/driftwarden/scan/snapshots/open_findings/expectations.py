@@ -24,8 +24,8 @@ from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.deployments import build_stamp
-from driftwarden.scan.snapshots.document import DeployStamp
+from driftwarden.scan.snapshots.storage.document import DeployStamp
+from driftwarden.scan.snapshots.values.deployments import build_stamp
 from driftwarden.secrets.output.declaration_hashes import hash_declaration, hash_lasting_child, hash_value
 from driftwarden.state.acceptances import hash_scope
 

@@ -27,7 +27,7 @@ from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.correct_values import sort_lists
+from driftwarden.scan.snapshots.values.correct_values import sort_lists
 from driftwarden.secrets import MASK
 from driftwarden.secrets.by_path.aliases import get_aliases, get_ignoring_case
 

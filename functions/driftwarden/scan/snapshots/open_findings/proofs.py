@@ -28,7 +28,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.open_findings.expectations import may_attach
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue, get_enclosing_value
-from driftwarden.scan.snapshots.undeclared_values import is_externally_managed
+from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed
 from driftwarden.secrets import MASK, resolve_baseline
 
 

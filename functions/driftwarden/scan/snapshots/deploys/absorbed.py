@@ -1,0 +1,82 @@
+"""Reports the edits that cdkd's capture has absorbed.
+
+cdkd captures the live values at each deploy, with any edit that is live then. `deployment_change.py` finds
+those paths, and keeps their earlier values in the snapshot. A scan compares with the earlier values.
+
+For example, someone changes an undeclared timeout from 30 to 60, and an unrelated deploy follows. cdkd's
+capture now has 60. The snapshot still has 30, so 60 is reported.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind, Source
+from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
+from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
+from driftwarden.secrets.text.references import MASK, iter_tokens
+
+
+def restore_absorbed(
+    deployment: DeploymentSnapshot, paths: Sequence[Path], result: ResourceScanResult, encoder: ValueEncoder
+) -> ResourceState:
+    """Return the resource's state as it would be if cdkd had captured no edit at these paths.
+
+    Each path gets the snapshot's value. If that equals the template's, it gets the template's own form, with
+    any dynamic references. `template_paths` tells the comparison to allow undeclared fields there.
+    """
+    record = encoder.record
+    capture = record.cdkd_capture
+    if capture is None:
+        return replace(record, template_paths=())
+
+    template_paths = []
+    for path in paths:
+        stored = get_value(deployment.undeclared_values, path)
+        declared = get_value(record.properties, path)
+        # A forged snapshot could name any secret in a `{{resolve:...}}` token, so mask such tokens. Then put
+        # the live value in place of each mask and matching hash.
+        value = map_leaves(stored, _mask_reference)
+        value = encoder.restore(value, get_value(result.live, path))
+        if declared is not ABSENT and stored == encoder.encode_value(path, declared):
+            if not isinstance(get_value(record.cdkd_capture, path), list):
+                # It was restored from the template, so it lacks the fields that AWS fills in.
+                template_paths.append(path)
+            capture = replace_value(capture, path, declared)
+        elif not any(iter_tokens([*path, value])):
+            capture = replace_value(capture, path, value)
+    return replace(record, cdkd_capture=capture, template_paths=tuple(template_paths))
+
+
+def _mask_reference(leaf: Any) -> Any:
+    if any(iter_tokens(leaf)):
+        return MASK
+    return leaf
+
+
+def mark_absorbed(
+    item: Difference,
+    deployment: DeploymentSnapshot,
+    open_paths: Sequence[Path],
+    first_read_at: str,
+    encoder: ValueEncoder,
+) -> Difference:
+    """Return a difference with what earlier scans know about it.
+
+    A template mismatch at one of the `open_paths` was drift before cdkd captured it. At an absorbed path, the
+    expected value comes from the snapshot, which was first taken at `first_read_at`.
+    """
+    if item.kind is Kind.TEMPLATE_MISMATCH:
+        item = replace(item, seen_as_drift=overlaps(item.path, open_paths))
+    if item.suppression or not overlaps(item.path, deployment.absorbed_paths):
+        return item
+    # Only a hash of the earlier value is left, so show the live value in that form, and allow no revert.
+    if is_hashed(item.expected):
+        item = replace(encoder.encode_difference(item), expected=item.expected, revertible=False)
+    return replace(item, source=Source.SNAPSHOT, since=first_read_at)

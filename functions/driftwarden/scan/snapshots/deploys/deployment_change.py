@@ -1,0 +1,164 @@
+"""Carries a resource's undeclared values across a deploy.
+
+Suppose that someone changes a queue's undeclared `MaximumMessageSize`, and a deploy then changes only its
+`DelaySeconds`. The read after the deploy has the edited size. No change to the template explains that
+difference between the two reads, so the earlier size stays expected.
+
+The rule: trust the new read only where the deploy explains it, and keep the values of open findings out of
+it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any, NamedTuple
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.elements import get_element, get_property, has_elements, replace_element
+from driftwarden.compare.rules.type_rules import get_type_rules
+from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.deploys.unexplained_values import UnexplainedValueFinder
+from driftwarden.scan.snapshots.origin import OriginFinder
+from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, OpenFinding
+from driftwarden.scan.snapshots.values.redeclared import exclude_open_finding, restore_open_elements
+from driftwarden.scan.snapshots.values.template_change import TemplateChange
+from driftwarden.scan.snapshots.values.undeclared_values import is_declared, is_outside_capture
+
+
+class _CorrectedValues(NamedTuple):
+    undeclared_values: Any
+    corrected_paths: list[Path]
+
+
+@dataclass(frozen=True)
+class DeploymentChange:
+    """The stored and the current deployment of the resource `encoder.record`."""
+
+    open_findings: Sequence[OpenFinding]
+    old: DeploymentSnapshot
+    new: DeploymentSnapshot
+    encoder: ValueEncoder
+
+    def apply(
+        self, result: ResourceScanResult, context: ComparisonContext, origins: OriginFinder
+    ) -> DeploymentSnapshot:
+        """Return the new deployment, with the earlier values that the deploy does not explain.
+
+        Args:
+            result: The scan of the new deployment.
+            context: The resource's stack.
+            origins: Decides which values the deploy explains.
+        """
+        record = self.encoder.record
+        template = TemplateChange(record.resource_type, self.old, self.new)
+        open_paths = [finding.path for finding in self.open_findings]
+        template_paths = _list_template_paths(record, result, open_paths)
+
+        # 1. Keep the earlier values that the deploy did not set.
+        finder = UnexplainedValueFinder(
+            old=self.old,
+            new=self.new,
+            template=template,
+            open_paths=open_paths,
+            encoder=self.encoder,
+            result=result,
+            context=context,
+            origins=origins,
+        )
+        earlier = finder.find(template_paths)
+        undeclared_values = self.new.undeclared_values
+        for path, value in (earlier.outside_capture | earlier.in_capture).items():
+            undeclared_values = replace_value(undeclared_values, path, value)
+
+        # 2. Remove the values of open findings that the new read still has.
+        reported = [item.path for item in result.differences if is_outside_capture(record, item.path)]
+        corrected = self._remove_open_edits(undeclared_values, result, skipped=[*template_paths, *reported])
+
+        # 3. A scan cannot correct the capture in cdkd's state, so tell later scans where to override it.
+        absorbed_paths = list(earlier.in_capture)
+        absorbed_paths += [path for path in corrected.corrected_paths if not is_outside_capture(record, path)]
+
+        # A field that AWS introduced after this date is no edit. The date moves only with an update.
+        schema_date = self.old.schema_date
+        if template.changed_properties or self.new.is_updated_since(self.old):
+            schema_date = self.new.schema_date
+        return self.new.model_copy(
+            update={
+                "undeclared_values": corrected.undeclared_values,
+                "schema_date": schema_date,
+                "absorbed_paths": tuple(dict.fromkeys(absorbed_paths)),
+                "ended_acceptances": self.old.ended_acceptances,
+            }
+        )
+
+    def _remove_open_edits(
+        self, undeclared_values: Any, result: ResourceScanResult, skipped: Sequence[Path]
+    ) -> _CorrectedValues:
+        """Take the edits of open findings out of `undeclared_values`, so that they are still reported."""
+        record = self.encoder.record
+        resource_type = record.resource_type
+        unhashed_values = {**(result.live or {}), **(record.cdkd_capture or {})}
+        encoder = replace(self.encoder, record=replace(record, cdkd_capture=unhashed_values))
+
+        corrected_paths = []
+        for finding in self.open_findings:
+            path = finding.path
+            after_deploy = get_element(resource_type, self.new.undeclared_values, path)
+            if after_deploy is ABSENT:
+                continue
+            is_already_corrected = get_element(resource_type, undeclared_values, path) != after_deploy
+            if is_already_corrected or overlaps(path, skipped):
+                continue
+
+            unedited = self._undo_edit(finding, after_deploy, encoder)
+            if unedited != after_deploy:
+                undeclared_values = replace_element(resource_type, undeclared_values, path, unedited)
+                corrected_paths.append(_remove_element_key(resource_type, path))
+        return _CorrectedValues(undeclared_values, corrected_paths)
+
+    def _undo_edit(self, finding: OpenFinding, after_deploy: Any, encoder: ValueEncoder) -> Any:
+        """Return the value after the deploy without the edit that a finding reported."""
+        record = self.encoder.record
+        path = finding.path
+        if not is_declared(record, path):
+            return exclude_open_finding(finding, after_deploy, encoder)
+        if not is_outside_capture(record, path):
+            return after_deploy  # The scan checks cdkd's capture of a declared value against the template.
+
+        declared = encoder.encode_value(path, get_element(record.resource_type, record.properties, path))
+        earlier = get_element(record.resource_type, self.old.undeclared_values, path)
+        if earlier is ABSENT:
+            earlier = declared
+        return restore_open_elements(finding, after_deploy, earlier, encoder)
+
+
+def _list_template_paths(
+    record: ResourceState, result: ResourceScanResult, open_paths: Sequence[Path]
+) -> list[Path]:
+    """List the paths at which the template, and no earlier read, supplies the expected value."""
+    # A list of attributes, such as a load balancer's, declares only some of them. An open finding at
+    # another attribute needs the value that was read, so leave out its list.
+    parents = {path[:-1] for path in open_paths if not is_declared(record, path)}
+    attribute_lists = {
+        path
+        for path in parents
+        if get_property(record.resource_type, path).spec.kind is ComparisonKind.ATTRIBUTES
+    }
+    paths = [path for path in result.record.template_paths if path not in attribute_lists]
+
+    # An omitted list of attachments, such as a role's policies, means that the template attaches none.
+    attachments = get_type_rules(record.resource_type).detachable
+    paths += [path for path in attachments if get_value(record.properties, path) is ABSENT]
+    return paths
+
+
+def _remove_element_key(resource_type: str, path: Path) -> Path:
+    """Return the path of an element's list, and any other path as it is."""
+    if has_elements(get_property(resource_type, path[:-1])):
+        return path[:-1]
+    return path

@@ -1,0 +1,286 @@
+"""Tells edits from what a failed deploy left.
+
+Suppose that an update raises a queue's timeout from 45 to 90, and fails before it reaches the queue. The
+template says 90, but the queue's last event and the snapshot show that 45 is no edit, and that 60 is one.
+Without either of them, a difference is reported as not compared (a gap) unless it is critical.
+
+The first scan after the failure records each difference with its evidence, in a `FailureSnapshot`. The deploy
+has ended by then, so any other difference in a later scan is an edit, unless it was pending.
+
+For CloudFormation, `failure_evidence.py` finds the evidence. cdkd names the properties that its failed update
+may have changed (see `scan/resource/unsettled.py`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Final
+
+from driftwarden.compare.rules.explain import PathDecision, Verdict
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Gap
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, Path, ResourceState, StackState
+from driftwarden.core.property_paths import overlaps
+from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
+from driftwarden.scan.resource.pending import apply_pending_values
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.resource.unsettled import find_unsettled
+from driftwarden.scan.snapshots.deploys.failure_evidence import FailureEvidenceFinder
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder, OriginKind, Strength
+from driftwarden.scan.snapshots.storage.document import FailureSnapshot, FailureValue, ResourceSnapshot
+from driftwarden.scan.snapshots.values.correct_values import sort_lists
+from driftwarden.scan.snapshots.values.deployments import identify_resource
+from driftwarden.secrets import MASK
+
+_UNCERTAIN: Final = (
+    "the failed operation may explain a difference, and no readable stack event shows what it deployed; "
+    "repair the stack"
+)
+
+
+def identify_failure(state: StackState, record: ResourceState) -> str:
+    """Return the revision of the failed deploy that affects a resource, or "" if there is none."""
+    if state.failed_operation:
+        return state.failed_operation.revision
+    if record.unsettled:
+        return state.origin.etag
+    return ""
+
+
+def select_snapshot(stored: ResourceSnapshot, failure_revision: str) -> ResourceSnapshot:
+    """Return the snapshot to compare with. One of a failed update is used only until the next operation."""
+    if stored.failure and stored.failure.revision == failure_revision:
+        return stored
+    return get_last_deployed(stored)
+
+
+def get_last_deployed(stored: ResourceSnapshot) -> ResourceSnapshot:
+    """Return the snapshot from before an unfinished update, with what scans have found correct since."""
+    if not (stored.failure and stored.failure.last_deployed):
+        return stored
+    failure = stored.failure.model_copy(update={"last_deployed": None})
+    update = {"correct_values": stored.correct_values, "failure": failure}
+    return stored.failure.last_deployed.model_copy(update=update)
+
+
+def exclude_failure_effects(scanner: ResourceScanner, result: ResourceScanResult) -> ResourceScanResult:
+    """Apply a `FailureFilter` in a scan without a snapshot, unless the result was already filtered."""
+    if result.is_failure_checked or not identify_failure(scanner.state, result.record):
+        return result
+    return FailureFilter(scanner=scanner, result=result, rater=DifferenceRater(scanner)).apply()
+
+
+def has_uncertain_values(result: ResourceScanResult) -> bool:
+    """Return whether a `FailureFilter` turned a difference into a gap."""
+    resource = result.resource
+    return resource.reason == _UNCERTAIN or any(gap.reason == _UNCERTAIN for gap in resource.gaps)
+
+
+@dataclass(frozen=True, kw_only=True)
+class FailureFilter:
+    """Filters the differences of one resource that a failed deploy affects.
+
+    Attributes:
+        scanner: The scanner of the stack. A resource with differences is read again, at most twice.
+        result: An unevaluated result.
+        stored: The resource's snapshot from earlier scans.
+        open_paths: The paths of the resource's open findings.
+    """
+
+    scanner: ResourceScanner
+    result: ResourceScanResult
+    rater: DifferenceRater
+    stored: ResourceSnapshot | None = None
+    open_paths: Sequence[Path] = ()
+    hasher: SecretHasher = lambda _: None
+
+    def apply(self) -> ResourceScanResult:
+        """Return the result without the differences that the failed deploy explains, or may explain."""
+        origins = OriginFinder(self.rater)
+        result = self.result
+        explained = []
+        uncertain = []
+        decisions = []
+        for item, evidence in self._evidence:
+            origin = origins.find(result, [item], evidence, is_reported=overlaps(item.path, self.open_paths))
+            if origin.kind is OriginKind.DEPLOY:
+                explained.append(item)
+                decisions.append(PathDecision(item.path, Verdict.ADOPTED, origin.reason))
+            elif origin.kind is OriginKind.UNKNOWN:
+                uncertain.append(item)
+            elif evidence is not DeployEvidence.NONE:
+                decisions.append(PathDecision(item.path, Verdict.DIFFERS, origin.reason))
+
+        result = replace(result, origins=tuple(decisions), is_failure_checked=True)
+        if self.scanner.state.failed_operation:
+            return _remove_differences(result, explained, uncertain)
+        # A revert or an acceptance needs cdkd's uncertain values, so a later step turns them into gaps.
+        return replace(result, unsettled_paths=tuple(item.path for item in uncertain))
+
+    def build_snapshot(self) -> FailureSnapshot | None:
+        """Return what later scans need to recognize the values that the failed deploy left."""
+        result = self.result
+        if result.live is None and not result.differences:  # The read failed.
+            return self._earlier
+
+        values = [
+            FailureValue(path=result.mask_path(item), hash=self._hash(item), evidence=evidence.name)
+            for item, evidence in self._evidence
+        ]
+        unread = [gap.path[:1] for gap in result.resource.gaps if gap.fixable]
+        unread += [(name,) for name in apply_pending_values(result)]  # AWS changes these later.
+        if self._earlier and self._is_later_scan:
+            values += self._list_displaced(self._earlier, values)
+            unread = [path for path in unread if overlaps(path, self._earlier.unread_paths)]
+        return FailureSnapshot(
+            revision=identify_failure(self.scanner.state, result.record),
+            values=tuple(values),
+            unread_paths=tuple(sorted(set(unread))),
+        )
+
+    def _list_displaced(self, earlier: FailureSnapshot, current: list[FailureValue]) -> list[FailureValue]:
+        """List the explained values that an edit has replaced, or that were not read, and that can return.
+
+        A value that has become as declared is forgotten. Putting it back is an edit.
+        """
+        keys = [(value.path, value.hash) for value in current]
+        differing = [value.path for value in current]
+        displaced = []
+        for value in earlier.values:
+            is_explained = _parse_evidence(value).strength in (Strength.PROOF, Strength.ASSUMPTION)
+            may_return = value.path in differing or self._is_unread(value.path)
+            if is_explained and may_return and (value.path, value.hash) not in keys:
+                displaced.append(value)
+        return displaced
+
+    @cached_property
+    def _evidence(self) -> list[tuple[Difference, DeployEvidence]]:
+        """The evidence for each difference about which no earlier step has decided."""
+        undecided = [item for item in self.result.differences if not (item.suppression or item.is_unverified)]
+        return [(item, self._find_evidence(item)) for item in undecided]
+
+    def _find_evidence(self, item: Difference) -> DeployEvidence:
+        recorded = self._find_recorded(item)
+        # Look again in a case of doubt, because the stack's events may be readable now.
+        if recorded and recorded is not DeployEvidence.FAILED_DEPLOY:
+            return recorded
+
+        evidence = self._ask_source(item)
+        if recorded or evidence in (DeployEvidence.NONE, DeployEvidence.UNWANTED_RESOURCE):
+            return evidence
+        if self._is_later_scan and self._was_read_twice(item.path):
+            return DeployEvidence.CHANGED_LATER
+        return evidence
+
+    def _find_recorded(self, item: Difference) -> DeployEvidence | None:
+        """Return the evidence that an earlier scan found for the same value.
+
+        An edit stays one after another failure. An explanation ends there, because that operation can have
+        replaced the value before someone put it back.
+        """
+        if self._earlier is None:
+            return None
+        path = self.result.mask_path(item)
+        for value in self._earlier.values:
+            evidence = _parse_evidence(value)
+            still_applies = self._is_later_scan or evidence.strength is Strength.NONE
+            if still_applies and value.path == path and self._has_hash(item, value.hash):
+                return evidence
+        return None
+
+    def _ask_source(self, item: Difference) -> DeployEvidence:
+        if self._cloudformation:
+            return self._cloudformation.find(item)
+        if find_unsettled(self.result.record, item.path):
+            return DeployEvidence.FAILED_DEPLOY
+        return DeployEvidence.NONE
+
+    @cached_property
+    def _cloudformation(self) -> FailureEvidenceFinder | None:
+        state = self.scanner.state
+        if state.failed_operation is None:
+            return None
+        snapshot = None
+        if self.stored:
+            snapshot = get_last_deployed(self.stored)
+        identity = identify_resource(self.result.record, state.origin)
+        if not (snapshot and snapshot.deployment and snapshot.deployment.identity == identity):
+            snapshot = None
+        return FailureEvidenceFinder(self.scanner, state.failed_operation, self.result, snapshot)
+
+    @property
+    def _earlier(self) -> FailureSnapshot | None:
+        """What the last scan recorded, after this failure or after the one before it."""
+        if self.stored is None:
+            return None
+        return self.stored.failure
+
+    @property
+    def _is_later_scan(self) -> bool:
+        """Whether an earlier scan has read the resource after the same failure."""
+        revision = identify_failure(self.scanner.state, self.result.record)
+        return self._earlier is not None and self._earlier.revision == revision
+
+    def _was_read_twice(self, path: Path) -> bool:
+        """Return whether both an earlier scan and this one have read all of a value."""
+        if self._earlier is None or self._is_unread(path):
+            return False
+        return not any(Gap(path=unread, fixable=True).hides(path) for unread in self._earlier.unread_paths)
+
+    def _is_unread(self, path: Path) -> bool:
+        return any(gap.fixable and gap.hides(path) for gap in self.result.resource.gaps)
+
+    def _hash(self, item: Difference) -> str:
+        """Return the hash of a live value. That of a secret is the mask if there is no key."""
+        value = _get_live_value(item)
+        if self._encoder is None or value is ABSENT:
+            return ""
+        is_secret = item.hides_values or self._encoder.is_secret(item.path, (item.unhashed or item).live)
+        return self._encoder.hash(value, is_secret=is_secret) or MASK
+
+    def _has_hash(self, item: Difference, stored_hash: str) -> bool:
+        value = _get_live_value(item)
+        if self._encoder is None or value is ABSENT:
+            return not stored_hash
+        return stored_hash == MASK or self._encoder.may_match(stored_hash, value)
+
+    @cached_property
+    def _encoder(self) -> ValueEncoder | None:
+        """None for a deleted resource."""
+        if self.result.resolved_baseline is None:
+            return None
+        return ValueEncoder(self.result.record, self.result.resolved_baseline, self.hasher)
+
+
+def _get_live_value(item: Difference) -> object:
+    """Return the real live value, whatever the order of its lists."""
+    live = (item.unhashed or item).live
+    if live is ABSENT:
+        return live
+    return sort_lists(to_json_value(live))
+
+
+def _parse_evidence(value: FailureValue) -> DeployEvidence:
+    """A later release can store a name that this one does not know."""
+    return DeployEvidence.__members__.get(value.evidence, DeployEvidence.FAILED_DEPLOY)
+
+
+def _remove_differences(
+    result: ResourceScanResult, explained: Sequence[Difference], uncertain: Sequence[Difference]
+) -> ResourceScanResult:
+    """Return the result without these differences, and with a gap for each uncertain one."""
+    edits = tuple(item for item in result.differences if item not in explained and item not in uncertain)
+    gaps = [Gap(path=result.mask_path(item), reason=_UNCERTAIN) for item in uncertain]
+    resource = replace(result.resource, gaps=(*result.resource.gaps, *gaps))
+    if resource.outcome is Outcome.DELETED and gaps:
+        resource = build_uncompared_result(
+            result.record, NotComparedCause.UNRESOLVED_TOKEN, _UNCERTAIN
+        ).resource
+    elif resource.outcome is Outcome.DELETED and not edits:
+        resource = replace(resource, outcome=Outcome.CLEAN)
+    return replace(result, resource=resource, differences=edits)

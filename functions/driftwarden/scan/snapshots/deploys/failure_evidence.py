@@ -1,0 +1,174 @@
+"""Finds the evidence that a failed CloudFormation operation left a value.
+
+There are two kinds of evidence. The snapshot shows the values from before the operation. The stack's events
+record versions of a resource's properties: as last deployed, and as the failed write tried to set them.
+
+For example, an update of a timeout from 30 to 60 fails. A live 30 or 60 has proof, and 90 has no
+evidence. If neither the snapshot nor the events show the earlier value, 90 is in doubt.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from driftwarden.compare.rules.blocks import is_deeply_empty
+from driftwarden.compare.rules.elements import get_element, get_property
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind, Source
+from driftwarden.core.model import ABSENT, FailedOperation, Path, RecordedVersion
+from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.scan.resource.code import CODE_HASH, verify_code
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.deploys.outdated_values import find_earlier_value, has_correct_hash
+from driftwarden.scan.snapshots.origin import DeployEvidence
+from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
+from driftwarden.scan.snapshots.values.deployments import build_stamp
+
+
+@dataclass(frozen=True)
+class FailureEvidenceFinder:
+    """Works on the differences of one resource. `snapshot` is from before the operation."""
+
+    scanner: ResourceScanner
+    operation: FailedOperation
+    result: ResourceScanResult
+    snapshot: ResourceSnapshot | None
+
+    def find(self, item: Difference) -> DeployEvidence:
+        """Return the strongest evidence that the operation left a live value."""
+        is_deleted_resource = not item.path
+        if is_deleted_resource:
+            return self._find_for_deletion()
+        earlier = find_earlier_value(item, self.result, self.snapshot, self.scanner.state)
+        if earlier is not DeployEvidence.NONE:
+            return earlier
+        if self._is_detached_for_deletion(item):
+            return DeployEvidence.DETACHED_FOR_DELETION
+        if any(self._matches_version(item, rescan) for rescan in self._version_scans):
+            return DeployEvidence.STACK_EVENT
+        if self._is_ruled_out(item):
+            return DeployEvidence.NONE
+        return DeployEvidence.FAILED_DEPLOY
+
+    @property
+    def _logical_id(self) -> str:
+        return self.result.record.logical_id
+
+    @property
+    def _may_differ_from_template(self) -> bool:
+        """Whether the resource may have been deployed with other properties than the template's."""
+        return self._logical_id in self.operation.uncertain
+
+    def _find_for_deletion(self) -> DeployEvidence:
+        if self._logical_id in self.operation.undeleted | self.operation.uncreated:
+            return DeployEvidence.UNWANTED_RESOURCE
+        # Some resources are located by their properties, such as a policy by its name. One that is intact
+        # under the properties of a recorded version was not deleted.
+        for rescan in self._version_scans:
+            if rescan.live is not None and all(item.suppression for item in rescan.differences):
+                return DeployEvidence.STACK_EVENT
+        if self._may_have_other_id():
+            return DeployEvidence.FAILED_DEPLOY
+        return DeployEvidence.NONE
+
+    def _may_have_other_id(self) -> bool:
+        """Return whether the id comes from properties that the failed operation may not have applied."""
+        record = self.result.record
+        if not self._may_differ_from_template or record.physical_id == record.source_id:
+            return False
+        if (
+            self.snapshot
+            and self.snapshot.deployment
+            and self.snapshot.deployment.declarations == self._declarations
+        ):
+            return False
+        return not self._has_all_versions()
+
+    def _has_all_versions(self) -> bool:
+        """Return whether the stack's events show each version that the resource may have."""
+        return all(self._logical_id in version.recorded for version in self.operation.load_versions())
+
+    @cached_property
+    def _declarations(self) -> dict[str, str]:
+        """The hashes of the template's properties, in the form that a snapshot stores."""
+        state = self.scanner.state
+        return build_stamp(state.records[self._logical_id], state.origin).declarations
+
+    def _is_detached_for_deletion(self, item: Difference) -> bool:
+        """Return whether a deletion that failed halfway can have removed the value.
+
+        For example, IAM deletes a role only after its policies are gone.
+        """
+        rules = get_property(self.result.record.resource_type, item.path).rules
+        if self._logical_id not in self.operation.undeleted or not is_within(item.path, rules.detachable):
+            return False
+        return item.live is ABSENT or is_deeply_empty(item.live)
+
+    def _is_ruled_out(self, item: Difference) -> bool:
+        """Return whether the template, the snapshot or the events rule out the operation as the cause."""
+        if not self._may_differ_from_template or self._has_changed_since_snapshot(item):
+            return True
+        if get_property(self.result.record.resource_type, item.path[:1]).is_resource_tags:
+            return False  # The update may have changed the stack's tags, which no event shows.
+        return self._has_all_versions() and all(
+            _has_difference(rescan, item.path) for rescan in self._version_scans
+        )
+
+    def _has_changed_since_snapshot(self, item: Difference) -> bool:
+        """Return whether the snapshot shows a change that the operation cannot have made."""
+        if not (self.snapshot and self.snapshot.deployment):
+            return False
+        record = self.scanner.state.records[self._logical_id]
+        before = self.snapshot.deployment.declarations
+        now = self._declarations
+        if self._logical_id in self.operation.reached:
+            # A changed declaration shows that the template is the one which the update applied.
+            return record.is_deployed.is_yes and now != before
+        # The operation did not touch the resource, so it is enough to know the earlier value: from the
+        # snapshot, or from a declaration that did not change.
+        name = str(item.path[0])
+        if item.source is Source.SNAPSHOT or has_correct_hash(self.snapshot, name):
+            return True
+        return name != CODE_HASH and now.get(name) == before.get(name)
+
+    @cached_property
+    def _version_scans(self) -> list[ResourceScanResult]:
+        """The comparisons with what the stack's events record. They are never reported."""
+        return [self._rescan(version) for version in self.operation.load_versions()]
+
+    def _rescan(self, version: RecordedVersion) -> ResourceScanResult:
+        scanner = replace(
+            self.scanner,
+            state=replace(self.scanner.state, records=version.records),
+            context=replace(self.scanner.context, siblings=version.records),
+        )
+        rescan = scanner.scan_resource(version.records[self._logical_id])
+        if _has_difference(self.result, (CODE_HASH,)):
+            checks = {self._logical_id: self.result.code_check}
+            (rescan,) = verify_code(scanner, [rescan], checks)
+        return rescan
+
+    def _matches_version(self, item: Difference, rescan: ResourceScanResult) -> bool:
+        """Return whether a recorded version was compared at a path, and has the live value."""
+        if rescan.live is None or _has_difference(rescan, item.path):
+            return False
+        if item.path == (CODE_HASH,):
+            return bool(rescan.code_check and rescan.code_check.expected_hash)
+        is_hidden = overlaps(item.path, rescan.resource.unknown_paths)
+        if item.unhashed or is_hidden or any(gap.hides(item.path) for gap in rescan.resource.gaps):
+            return False
+        record = rescan.record
+        # A rescan does not use the snapshot, so it compared this value only if the version declares it.
+        if item.source is Source.SNAPSHOT:
+            declared = get_element(record.resource_type, self.result.record.properties, item.path)
+            recorded = get_element(record.resource_type, record.properties, item.path)
+            return declared is ABSENT and recorded is not ABSENT
+        # A version that omits a setting matches most of its values, so the snapshot can overrule that match.
+        is_omitted = item.kind is Kind.MODIFIED and item.path[0] not in record.properties
+        return not (is_omitted and self._has_changed_since_snapshot(item))
+
+
+def _has_difference(result: ResourceScanResult, path: Path) -> bool:
+    return overlaps(path, [item.path for item in result.differences if not item.suppression])

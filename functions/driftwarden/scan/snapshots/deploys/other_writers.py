@@ -1,0 +1,138 @@
+"""Searches CloudTrail for anyone, other than a stack's own deploys, who may have changed a resource.
+
+`effects.since` is the last scan without the changes, `effects.seen_at` is the first scan with them, and
+`effects.operations` are the deploys in between.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from datetime import timedelta
+from functools import cached_property
+from typing import Any, Final
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.formatting.timestamps import Window, shift_timestamp
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.property_paths import get_value, iter_fields, iter_strings
+from driftwarden.findings.model.edits import AuthorQuery
+from driftwarden.resources.spec.identity import classify_id
+from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
+from driftwarden.scan.cloudtrail.attribution.events import get_resource_references, is_service_write
+from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
+from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
+from driftwarden.scan.cloudtrail.change_events.resource_index import UNIQUE_ID_FORMS, find_parents
+from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, Record
+from driftwarden.scan.snapshots.storage.document import SideEffects, StackOperation
+
+_CLOCK_TOLERANCE: Final = timedelta(seconds=30)
+_IDENTIFIER_FIELD: Final = re.compile(
+    r"(?i)(?!account|request)\w*(name|id|identifier|arn|url|resource|cluster)s?"
+)
+
+
+class WriterSearch:
+    """Searches for the resources of one stack."""
+
+    def __init__(self, state: StackState, events: EventHistory) -> None:
+        self._state = state
+        self._events = events
+
+    def has_other_writer(
+        self, resource: ResourceState, changes: Sequence[Difference], effects: SideEffects, window: Window
+    ) -> bool:
+        """Return whether a write that is no part of the deploys may have made one of the changes.
+
+        A write after `effects.since` counts if it may be for the resource. AWS derives values from each
+        other, so the property does not matter. A write shortly before it may have taken effect late. That
+        counts only if it sets a changed property, and is not CloudFormation's.
+        """
+        records = self._list_writes(resource.resource_type, window)
+        callers = self._list_callers(effects)
+        for record in records:
+            if str(record.get("eventTime")) < effects.since:
+                is_writer = _sets_any(record, resource, changes) and not is_invoked_by(
+                    record, "cloudformation"
+                )
+            else:
+                is_writer = self._may_target(record, resource, changes)
+            if is_writer and not any(_is_part_of(record, item, callers) for item in effects.operations):
+                return True
+        return False
+
+    def _may_target(self, record: Record, resource: ResourceState, changes: Sequence[Difference]) -> bool:
+        """Return whether a write is for the resource or a parent, has a related id, or names no resource."""
+        if not is_service_write(record, resource.resource_type):
+            return False
+        if any(targets_resource(record, item) for item in (resource, *self._parents[resource.logical_id])):
+            return True
+        # An instance can get a security group through a request that names only its network interface. So
+        # also look for generated ids, such as `sg-0a1b2c3d`, in the new values.
+        live_texts = iter_strings([change.live for change in changes])
+        ids = {text for text in live_texts if classify_id(text) == "hex"}
+        ids |= {part for part in resource.physical_id.split("|") if classify_id(part) in UNIQUE_ID_FORMS}
+        references = get_resource_references(record)
+        return not ids.isdisjoint(iter_strings(references)) or not _names_any(references)
+
+    @cached_property
+    def _parents(self) -> dict[str, list[ResourceState]]:
+        return find_parents(self._state.records.values())
+
+    def _list_writes(self, resource_type: str, window: Window) -> list[Record]:
+        records, is_complete = self._events.list_writes(resource_type, self._state.ref.region, window)
+        if not is_complete:
+            raise EventHistoryError("CloudTrail event history is too long to read")
+        return records
+
+    def _list_callers(self, effects: SideEffects) -> set[str]:
+        """Return the ARNs of the sessions that updated this stack without a service role."""
+        stack_arn = self._state.origin.stack_arn
+        names = {stack_arn}
+        if match := re.search(r"/(?P<name>[^/]*)", stack_arn):  # The ARN ends with `stack/NAME/ID`.
+            names.add(match["name"])
+        seen = shift_timestamp(effects.seen_at)
+        callers = set()
+        for operation in effects.operations:
+            if operation.role:
+                continue
+            start, end = _get_window(operation)
+            for record in self._list_writes("AWS::CloudFormation::Stack", (start, min(end, seen))):
+                is_update = record.get("eventName") in ("UpdateStack", "ExecuteChangeSet")
+                if is_update and str(get_value(record, ("requestParameters", "stackName"))) in names:
+                    callers.add(str(get_value(record, ("userIdentity", "arn"))))
+        return callers
+
+
+def _sets_any(record: Record, resource: ResourceState, changes: Sequence[Difference]) -> bool:
+    """Return whether a write sets one of the changed properties, to any value."""
+    any_value = AuthorQuery(seen_at="")
+    effects = {find_effect(record, resource, change.path[:1], any_value) for change in changes}
+    return Effect.HIDDEN_VALUE in effects
+
+
+def _get_window(operation: StackOperation) -> Window:
+    start = shift_timestamp(operation.start, -_CLOCK_TOLERANCE)
+    return start, shift_timestamp(operation.end, _CLOCK_TOLERANCE)
+
+
+def _is_part_of(record: Record, operation: StackOperation, callers: set[str]) -> bool:
+    """Return whether CloudFormation made a write during this operation, and as its principal.
+
+    That is the stack's service role, or else the caller (CloudFormation User Guide, "CloudFormation service
+    role"). If no caller is known, any counts. Other stacks write at another time or as another principal.
+    """
+    start, end = _get_window(operation)
+    if not (is_invoked_by(record, "cloudformation") and start <= str(record.get("eventTime")) <= end):
+        return False
+    if operation.role:
+        return operation.role in iter_strings(record["userIdentity"])
+    return not callers or record["userIdentity"].get("arn") in callers
+
+
+def _names_any(references: Any) -> bool:
+    """Return whether a request names a resource. One that CloudTrail omitted for its size names none."""
+    return any(
+        _IDENTIFIER_FIELD.fullmatch(key) and any(iter_strings(value))
+        for key, value in iter_fields(references)
+    )

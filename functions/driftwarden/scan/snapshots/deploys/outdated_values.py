@@ -1,0 +1,114 @@
+"""Keeps a deploy from turning a correct value into a finding before it has updated that value.
+
+A new template is visible as soon as its deploy starts. If it closes port 22, the group still has the old rule
+for a while. That rule is outdated, and no edit: the last scan before the deploy recorded it as correct.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Gap, Kind, RedactedResource, StackReport, counts_as_drift
+from driftwarden.core.model import ABSENT, Outcome, StackState
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, find_origin
+from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
+from driftwarden.scan.snapshots.values.correct_values import (
+    NONE_CORRECT,
+    build_attachments_key,
+    build_property_key,
+    get_nonempty_values,
+    hash_unordered,
+)
+from driftwarden.scan.snapshots.values.deployments import identify_resource
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.declaration_hashes import hash_declaration
+
+_REASON: Final = "a deploy is running, and the last scan before it found this value correct"
+
+
+def mark_outdated_values(
+    result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState
+) -> ResourceScanResult:
+    """Return the result with its `outdated_paths`, given the snapshot of the last scan outside a deploy."""
+    paths = []
+    for item in result.differences:
+        if item.suppression:
+            continue
+        evidence = find_earlier_value(item, result, stored, state)
+        if find_origin(ChangedValue(), evidence).is_deploy:
+            paths.append(item.path)
+    return replace(result, resource=replace(result.resource, outdated_paths=tuple(paths)))
+
+
+def find_earlier_value(
+    item: Difference, result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState
+) -> DeployEvidence:
+    """Return proof if a live value was correct before the deploy, and the deploy has not replaced it yet."""
+    if not (stored and stored.deployment) or stored.correct_values is None:
+        return DeployEvidence.NONE
+    if not was_correct(item, result, stored.correct_values):
+        return DeployEvidence.NONE
+    record = state.records[result.record.logical_id]
+    before = stored.deployment
+    if identify_resource(record, state.origin) != before.identity:
+        return DeployEvidence.NONE
+
+    # A rollback restores the old value. It moves `resolved_at` back to the creation of the stack.
+    is_updated = False
+    if before.deployed_at and record.resolved_at:
+        is_updated = record.resolved_at > datetime.fromisoformat(before.deployed_at)
+    name = item.path[:1]
+    if is_updated and hash_declaration(record, name) != before.declarations.get(str(name[0]), ""):
+        return DeployEvidence.NONE
+    return DeployEvidence.CORRECT_BEFORE
+
+
+def has_correct_hash(stored: ResourceSnapshot, name: str) -> bool:
+    """Return whether the snapshot has a property's correct value, or that it was unset."""
+    return (
+        stored.correct_values is not None
+        and stored.correct_values.get(build_property_key(name)) != NONE_CORRECT
+    )
+
+
+def omit_outdated_values(report: StackReport, redactor: Redactor) -> StackReport:
+    """Return a report from during a deployment, with a gap in place of each finding in `outdated_paths`."""
+    outdated = {(item.logical_id, path) for item in report.resources for path in item.outdated_paths}
+    findings = tuple(f for f in report.findings if f.suppression or (f.logical_id, f.path) not in outdated)
+    drifted = {finding.logical_id for finding in findings if counts_as_drift(finding, report.policy)}
+
+    def add_gaps(resource: RedactedResource) -> RedactedResource:
+        if not resource.outdated_paths:
+            return resource
+        if resource.logical_id in drifted:
+            outcome = Outcome.DRIFTED
+        elif resource.cause:
+            outcome = Outcome.NOT_COMPARED
+        else:
+            outcome = Outcome.CLEAN
+        gaps = [Gap(path=path, reason=_REASON) for path in resource.outdated_paths]
+        return redactor.redact_resource(replace(resource, gaps=(*resource.gaps, *gaps), outcome=outcome))
+
+    resources = tuple(map(add_gaps, report.resources))
+    return replace(report, findings=findings, resources=resources)
+
+
+def was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[str, str]) -> bool:
+    """Return whether the snapshot records a difference's live value, or its absence, as correct."""
+    name = str(item.path[0])
+    hashes = correct.get(build_property_key(name))
+    attached = correct.get(build_attachments_key(name), "")
+    if item.kind is Kind.ADDITION:
+        addition = result.get_addition(item.path)
+        return addition is not None and hash_unordered(addition.listed) in attached
+    if (value := get_nonempty_values(result).get(name, ABSENT)) is ABSENT:
+        return hashes is None  # Without an entry, the property was unset then too.
+    parts = [value]
+    if item.parent:
+        parts.append(item.live)
+    return any(hash_unordered(part) in f"{hashes} {attached}" for part in parts)

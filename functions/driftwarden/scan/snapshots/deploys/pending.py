@@ -1,0 +1,184 @@
+"""Follows a deploy that AWS applies after the stack operation has ended.
+
+Suppose that a deploy upgrades a database's engine in the next maintenance window:
+
+1. Until then, the old version is no drift (`scan/resource/pending.py`), unless it is an edit.
+2. The snapshot records the pending version.
+3. When AWS applies it, the default parameter group changes too. The snapshot then expects the new group.
+
+In express mode, CloudFormation does not wait for any resource (user guide, "Deploy stacks faster with express
+mode"). Most services report no pending values, so the resource's status shows that AWS is still at work.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from driftwarden.compare.canonical.scalars import stringify_scalar
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
+from driftwarden.resources.registry import get_declaration
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.pending import apply_pending_values
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.deploys.outdated_values import has_correct_hash, was_correct
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
+from driftwarden.scan.snapshots.values.correct_values import sort_lists
+from driftwarden.scan.snapshots.values.deployments import describe_deployment
+from driftwarden.scan.snapshots.values.template_change import TemplateChange
+from driftwarden.scan.snapshots.values.undeclared_values import is_outside_capture, read_undeclared_values
+from driftwarden.secrets.output.declaration_hashes import hash_value
+
+
+def is_stabilizing(result: ResourceScanResult, scanner: ResourceScanner) -> bool:
+    """Return whether AWS is still creating or updating a resource after a recent deploy in express mode."""
+    return (
+        scanner.state.is_stabilizing and result.read_context is not None and result.read_context.is_changing
+    )
+
+
+@dataclass(frozen=True, kw_only=True)
+class PendingDeploy:
+    """The pending changes of the resource `encoder.record`, which was read.
+
+    Attributes:
+        stored: Its snapshot from the last scan.
+        open_paths: The paths of its open findings.
+    """
+
+    scanner: ResourceScanner
+    encoder: ValueEncoder
+    stored: ResourceSnapshot | None
+    open_paths: Sequence[Path]
+    origins: OriginFinder
+
+    def adopt_applied(self, result: ResourceScanResult) -> ResourceSnapshot | None:
+        """Return the stored snapshot, which expects the values that AWS has applied since the last scan."""
+        snapshot = self.stored
+        if snapshot is None:
+            return None
+        applied = {name for name, value in snapshot.pending.items() if self._is_live(result, name, value)}
+        if spec := get_declaration(result.record.resource_type):
+            applied |= {name for name, sources in spec.derived_from.items() if applied.intersection(sources)}
+        for name in sorted(applied):
+            change = Difference(path=(name,), live=get_value(result.live, (name,)))
+            if self._is_from_deploy(result, change, DeployEvidence.PENDING_APPLIED):
+                snapshot = self._expect_live_value(snapshot, result, name)
+        return snapshot
+
+    def separate_edits(self, result: ResourceScanResult, now: str) -> ResourceScanResult:
+        """Report the edits among the pending differences, and suppress what an express deploy explains."""
+        edits = []
+        for item in result.pending_differences:
+            if not self._is_from_deploy(result, item, self._find_pending_evidence(result, item)):
+                edits.append(item)
+
+        suppression = Suppression(
+            kind=SuppressionKind.OTHER_STACK,
+            reason="value that AWS is still changing after a deploy in express mode",
+            recheck_at=shift_timestamp(now, EVENT_HISTORY_LAG),
+        )
+        differences = []
+        for item in result.differences:
+            if self._is_from_deploy(result, item, self._find_express_evidence(result, item)):
+                differences.append(replace(item, suppression=suppression))
+            else:
+                differences.append(item)
+        return replace(result, differences=(*differences, *edits))
+
+    def select_deployed(self, result: ResourceScanResult) -> dict[str, Any]:
+        """Return the `ResourceSnapshot.pending` values: those that a deploy set, and not a person."""
+        deployed = {}
+        for name, value in apply_pending_values(result).items():
+            encoded = self._encode(name, value)
+            is_known = self.stored is not None and self.stored.pending.get(name) == encoded
+            if is_known or self._may_be_deployed(result, name):
+                deployed[name] = encoded
+        return deployed
+
+    def _is_from_deploy(self, result: ResourceScanResult, item: Difference, evidence: DeployEvidence) -> bool:
+        is_reported = overlaps(item.path, self.open_paths)
+        return self.origins.find(result, [item], evidence, is_reported=is_reported).is_deploy
+
+    def _find_pending_evidence(self, result: ResourceScanResult, item: Difference) -> DeployEvidence:
+        """Return the evidence for a live value whose pending replacement is the expected one."""
+        if overlaps(item.path, self.open_paths):
+            return DeployEvidence.NONE
+        name = str(item.path[0])
+        if self.stored is None or not has_correct_hash(self.stored, name) or self._was_correct(result, item):
+            return DeployEvidence.EXPECTED_IS_PENDING
+        # One deploy can have applied the live value, before another one scheduled the pending value.
+        if self._may_be_deployed(result, name):
+            return DeployEvidence.PROPERTY_CHANGED
+        return DeployEvidence.NONE
+
+    def _find_express_evidence(self, result: ResourceScanResult, item: Difference) -> DeployEvidence:
+        """Return the evidence that a value is from before an express deploy, or a step of a creation."""
+        if item.suppression or not is_stabilizing(result, self.scanner):
+            return DeployEvidence.NONE
+        if item.path[0] in apply_pending_values(result):  # It is known what the resource will have.
+            return DeployEvidence.NONE
+        if self.stored is None or self.stored.deployment is None:
+            return DeployEvidence.STILL_CREATING
+        if self._was_correct(result, item):
+            return DeployEvidence.CORRECT_BEFORE
+        return DeployEvidence.NONE
+
+    def _may_be_deployed(self, result: ResourceScanResult, name: str) -> bool:
+        """Return whether a deploy since the last scan can have changed a property."""
+        if self.stored is None or self.stored.deployment is None:
+            return True
+        old = self.stored.deployment
+        new = describe_deployment(self.encoder, self.scanner.state.origin, {})
+        is_hidden = overlaps((name,), result.resource.unknown_paths)
+        if old.identity != new.identity or (is_hidden and new.is_updated_since(old)):
+            return True
+        return name in TemplateChange(result.record.resource_type, old, new).changed_properties
+
+    def _expect_live_value(
+        self, snapshot: ResourceSnapshot, result: ResourceScanResult, name: str
+    ) -> ResourceSnapshot:
+        """Return a snapshot that expects a property's live value."""
+        record = self.encoder.record
+        path = (name,)
+        deployment = snapshot.deployment
+        live = get_value(result.live, path)
+        if deployment is None:
+            return snapshot
+
+        undeclared_values = deployment.undeclared_values
+        absorbed_paths = deployment.absorbed_paths
+        if is_outside_capture(record, path):
+            undeclared = read_undeclared_values(result, record).get(name, ABSENT)
+            undeclared_values = replace_value(
+                undeclared_values, path, self.encoder.encode_value(path, undeclared)
+            )
+        elif name not in record.properties:  # cdkd's capture has the earlier value, so override it.
+            undeclared_values = replace_value(undeclared_values, path, self.encoder.encode_value(path, live))
+            absorbed_paths = tuple(dict.fromkeys((*absorbed_paths, path)))
+        deployment = deployment.model_copy(
+            update={"undeclared_values": undeclared_values, "absorbed_paths": absorbed_paths}
+        )
+        # Without its hash, a hidden value is recorded again.
+        unresolved = {key: item for key, item in snapshot.unresolved.items() if key != hash_value(path)}
+        return snapshot.model_copy(update={"deployment": deployment, "unresolved": unresolved})
+
+    def _is_live(self, result: ResourceScanResult, name: str, encoded: Any) -> bool:
+        return bool(self._encode(name, get_value(result.live, (name,))) == encoded)
+
+    def _encode(self, name: str, value: Any) -> Any:
+        """Return the stored form of a value. A pending and a live one can differ in type and order."""
+        return self.encoder.encode_value((name,), sort_lists(map_leaves(value, stringify_scalar)))
+
+    def _was_correct(self, result: ResourceScanResult, item: Difference) -> bool:
+        if self.stored is None or self.stored.correct_values is None:
+            return False
+        return was_correct(item, result, self.stored.correct_values)

@@ -1,0 +1,103 @@
+"""Tells the side effects of a CloudFormation deployment from edits, using CloudTrail event history.
+
+AWS derives some undeclared values from declared ones, such as a Glue job's `MaxCapacity` from its number of
+workers. A change to one is a side effect if it first appears across a deployment and nobody else wrote.
+
+The change happened between `since`, the last scan without it, and `seen_at`, the first scan with it. We
+search that window for other writers. CloudTrail delivers events late, so a later scan checks its end again.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Sequence
+from datetime import timedelta
+from typing import Final
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.model import ResourceState
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.deploys.other_writers import WriterSearch
+from driftwarden.scan.snapshots.storage.document import SideEffects, StackOperation
+from driftwarden.scan.snapshots.values.redeclared import record_open_finding
+
+_APPLY_TIME: Final = timedelta(minutes=15)
+"""A write that sets the property this long before a scan may not have taken effect in that scan."""
+
+log = logging.getLogger(__name__)
+
+
+class SideEffectChecker:
+    """Checks the resources of one stack. `history` is its finding history."""
+
+    def __init__(
+        self, scanner: ResourceScanner, history: FindingHistory, events: EventHistory, now: str
+    ) -> None:
+        self._state = scanner.state
+        self._history = history
+        self._now = now
+        self._writers = WriterSearch(self._state, events)
+
+    def check(
+        self,
+        known: Sequence[Difference],
+        new: Sequence[Difference],
+        stored: SideEffects | None,
+        encoder: ValueEncoder,
+    ) -> SideEffects | None:
+        """Return a resource's side effects, or None if its changes are all drift.
+
+        Args:
+            known: The possible side effects that are still as in `stored`.
+            new: Those that only the snapshot shows, and that appeared across the last deployment.
+            stored: What an earlier scan found.
+            encoder: The resource's encoder.
+        """
+        resource = encoder.record
+        changes = list(known)
+        try:
+            extended = None
+            if new:
+                extended = self._add_deployment(resource, stored)
+            if extended:
+                changes += new
+            effects = extended or stored
+            if not (effects and changes):
+                return None
+
+            start = shift_timestamp(effects.since, -_APPLY_TIME)
+            # The scan that stored them has read the window, except for the events that arrived later.
+            if not extended:
+                start = max(start, shift_timestamp(effects.seen_at, -EVENT_HISTORY_LAG))
+            window = (start, shift_timestamp(effects.seen_at))
+            if self._writers.has_other_writer(resource, changes, effects, window):
+                return None
+        except (EventHistoryError, PublishError) as error:
+            log.warning("Possible side effects on %s count as drift: %s", resource.logical_id, error)
+            return None
+
+        recorded = tuple(record_open_finding(change.path, change, encoder) for change in changes)
+        return effects.model_copy(update={"changes": recorded})
+
+    def _add_deployment(self, resource: ResourceState, stored: SideEffects | None) -> SideEffects | None:
+        """Extend the window to this scan. Return None if it does not start before the last deployment."""
+        state = self._state
+        start = state.deployment_started_at
+        if stored:
+            since = stored.since
+            earlier = stored.operations
+        else:
+            since = self._history.get_read_time(resource.logical_id)
+            earlier = ()
+        if not since or since > start:
+            return None
+
+        end = state.origin.last_modified or start
+        operation = StackOperation(start=start, end=end, role=state.deployment_role)
+        return SideEffects(since=since, seen_at=self._now, operations=(*earlier, operation))

@@ -1,0 +1,181 @@
+"""Finds the values that changed across a deploy, although no change to the template explains them.
+
+`old` and `new` have the undeclared values of both cdkd's capture and the scanner's read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any, NamedTuple
+
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.rules.type_rules import get_type_rules
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
+from driftwarden.resources.registry import select_reader
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
+from driftwarden.scan.snapshots.values.template_change import TemplateChange
+from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison
+from driftwarden.scan.snapshots.values.undeclared_values import is_declared, is_outside_capture
+from driftwarden.secrets import MASK
+
+
+class EarlierValues(NamedTuple):
+    """The values from before the deploy that stay expected, by path."""
+
+    outside_capture: dict[Path, Any]
+    in_capture: dict[Path, Any]
+
+
+@dataclass(frozen=True, kw_only=True)
+class UnexplainedValueFinder:
+    """Compares the undeclared values of the resource `encoder.record` from before and after a deploy."""
+
+    old: DeploymentSnapshot
+    new: DeploymentSnapshot
+    template: TemplateChange
+    open_paths: Sequence[Path]
+    encoder: ValueEncoder
+    result: ResourceScanResult
+    context: ComparisonContext
+    origins: OriginFinder
+
+    def find(self, template_paths: Sequence[Path]) -> EarlierValues:
+        """Return the values to keep. At `template_paths`, the template already overrides cdkd's capture."""
+        differing = self._list_differing()
+        scanner_paths = [path for path in differing if is_outside_capture(self._record, path)]
+        cdkd_paths = [path for path in differing if not is_outside_capture(self._record, path)]
+        cdkd_paths += self._list_removed()
+
+        scanner_values = dict(self._iter_unexplained(scanner_paths))
+        cdkd_values = dict(
+            self._iter_unexplained(path for path in cdkd_paths if not overlaps(path, template_paths))
+        )
+        return EarlierValues(scanner_values, self._drop_equivalent(cdkd_values))
+
+    @property
+    def _record(self) -> ResourceState:
+        return self.encoder.record
+
+    def _list_differing(self) -> list[Path]:
+        """List the paths at which the old and new undeclared values differ."""
+        old = self.old.undeclared_values
+        new = self.new.undeclared_values
+        paths = [path for path in iter_differing_paths(old, new, ()) if get_value(old, path) != MASK]
+        if self.old.captured_by == self.new.captured_by:
+            return paths
+
+        # One read is cdkd's and the other the scanner's, so their formats and fields can differ. Keep only
+        # the paths that both read alike, and those of open findings.
+        props = select_reader(self._record).properties
+        converted = {name for name, prop in props.items() if prop.convert_uncaptured}
+        comparable = []
+        for path in paths:
+            is_in_both = ABSENT not in (get_value(old, path), get_value(new, path))
+            has_same_format = is_in_both and path[0] not in converted and not is_declared(self._record, path)
+            if has_same_format or self._has_open_finding(path):
+                comparable.append(path)
+        return comparable
+
+    def _list_removed(self) -> list[Path]:
+        """List the declared values that cdkd's new capture lacks, if they were captured or reported before.
+
+        Someone may have removed them. The new capture alone would suggest that AWS never returns them.
+        """
+        if self.old.captured_by != "cdkd":
+            return []
+        record = self._record
+        paths = [*self.open_paths, *((name,) for name in self.old.captured_names)]
+        declared = [path for path in paths if get_value(record.properties, path) is not ABSENT]
+        return [path for path in declared if get_value(record.baseline, path) is ABSENT]
+
+    def _iter_unexplained(self, paths: Iterable[Path]) -> Iterator[tuple[Path, Any]]:
+        """Yield the earlier value at each of the `paths` that the deploy did not set."""
+        for path in paths:
+            after_deploy = get_value(self.new.undeclared_values, path)
+            expected = self._get_earlier_value(path)
+            if path[0] in self.template.changed_properties:
+                deployed = self.template.restore_unchanged_parts(path, expected, after_deploy)
+                if deployed != expected and self._is_adopted(path):
+                    expected = deployed
+            if expected != after_deploy:
+                yield path, expected
+
+    def _is_adopted(self, path: Path) -> bool:
+        """Return the decision of `find_origin` about a value in a property whose declaration changed."""
+        changes = [item for item in self._changes if overlaps(item.path, [path])]
+        evidence = DeployEvidence.PROPERTY_CHANGED
+        # A deploy that writes this very path can replace the value of an open finding. If it leaves that
+        # value, `DeploymentChange` takes it out of the snapshot.
+        is_written = path[0] in self.template.overwritten_properties or is_declared(self._record, path)
+        is_reported = self._has_open_finding(path) and not is_written
+        is_implied = all(self.template.implies(item, self._values_after_deploy) for item in changes)
+        # A failed update leaves its template, even for a resource that it did not reach.
+        if is_implied and not is_reported and self.new.may_be_updated_since(self.old):
+            evidence = DeployEvidence.IMPLIED_BY_TEMPLATE
+        return self.origins.find(self.result, changes, evidence, is_reported=is_reported).is_deploy
+
+    @cached_property
+    def _changes(self) -> list[Difference]:
+        """What a scan would report if the deploy explained nothing. Declared values are not among them."""
+        earlier = self.new.undeclared_values
+        for path in self._list_differing():
+            earlier = replace_value(earlier, path, self._get_earlier_value(path))
+        record = replace(self._record, cdkd_capture=None, schema_date=self.old.schema_date)
+        result = replace(self.result, live=self._values_after_deploy)
+        return list(
+            UndeclaredComparison(earlier or {}, record, result, self.encoder, self.context).iter_changes()
+        )
+
+    @cached_property
+    def _values_after_deploy(self) -> dict[str, Any]:
+        """The real values after the deploy: cdkd's capture, and the read for the rest."""
+        return {**(self.result.live or {}), **(self._record.cdkd_capture or {})}
+
+    def _get_earlier_value(self, path: Path) -> Any:
+        """Return the value that was expected before the deploy: the snapshot's, or else the template's."""
+        value = get_value(self.old.undeclared_values, path)
+        if value in (ABSENT, MASK):
+            value = self.encoder.encode_value(path, get_value(self._record.properties, path))
+        if value is ABSENT:
+            return self.template.find_removed_boolean(path)
+        if not value:
+            return value
+        is_set_by_other_resources = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
+        if (
+            not is_set_by_other_resources
+            or is_outside_capture(self._record, path)
+            or self._has_open_finding(path)
+        ):
+            return value
+
+        # The deploy may have changed or deleted the resource that attached the earlier value, so expect
+        # only what is still there.
+        after_deploy = get_value(self.new.undeclared_values, path)
+        if isinstance(value, list) and isinstance(after_deploy, list):
+            return [item for item in value if item in after_deploy]
+        return after_deploy
+
+    def _drop_equivalent(self, values: Mapping[Path, Any]) -> dict[Path, Any]:
+        """Keep the earlier values that differ in meaning from cdkd's new capture."""
+        if not values:
+            return {}
+        capture = self._record.baseline
+        earlier = capture
+        for path, value in values.items():
+            earlier = replace_value(earlier, path, self.encoder.restore(value, get_value(capture, path)))
+        # None tells the comparison that a property was unset, so it does not guess whether it is a default.
+        earlier = {**dict.fromkeys(capture), **earlier}
+        record = replace(self._record, cdkd_capture=earlier, schema_date=self.old.schema_date)
+        result = compare(record, earlier, capture, self.context)
+        differing = [change.path for change in (*result.changes, *result.undeclared)]
+        return {path: value for path, value in values.items() if overlaps(path, differing)}
+
+    def _has_open_finding(self, path: Path) -> bool:
+        return overlaps(path, self.open_paths)

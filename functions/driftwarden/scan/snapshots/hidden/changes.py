@@ -1,0 +1,183 @@
+"""Detects changes of a resource's hidden values, by hashing what earlier scans saw at their paths.
+
+A value is hidden if we cannot know what was deployed, for example because it comes from a NoEcho parameter.
+It matches anything in the comparison with the template. A value that depends on a reference, a lookup or an
+S3 object can become hidden at any time, so it is hashed while known.
+
+This module selects the values, and `HashChecker` judges each of them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from itertools import takewhile
+
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import ResourceResult
+from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Path, Properties, ResourceState
+from driftwarden.core.policy_copies import is_in_document
+from driftwarden.core.property_paths import overlaps
+from driftwarden.core.unknown_values import contains_unknown
+from driftwarden.resources.registry import get_declaration
+from driftwarden.scan.resource.policy_copies import NO_TARGET, assign_target, isolate_copy
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.hidden.hashes import HashChecker
+from driftwarden.scan.snapshots.hidden.values import (
+    HiddenValue,
+    has_live_value,
+    index_hidden_values,
+    is_removed,
+)
+from driftwarden.scan.snapshots.storage.document import UnresolvedSnapshot
+from driftwarden.secrets import OfflineResolver, ResolvedBaseline, resolve_baseline
+from driftwarden.secrets.output.declaration_hashes import hash_value
+from driftwarden.secrets.resolve.required_reads import get_record_tokens
+
+
+@dataclass(frozen=True)
+class HiddenChanges:
+    """The outcome for one resource.
+
+    Attributes:
+        entries: The hashes to store, by the hash of their path.
+        hashed_paths: The paths that were compared with an earlier hash, or have one for when they return.
+        detects_edit: For each hidden value, whether the next scan will notice an edit.
+    """
+
+    differences: list[Difference] = field(default_factory=list)
+    entries: dict[str, UnresolvedSnapshot] = field(default_factory=dict)
+    hashed_paths: list[Path] = field(default_factory=list)
+    detects_edit: dict[Path, bool] = field(default_factory=dict)
+
+
+def find_hidden_changes(
+    result: ResourceScanResult, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
+) -> HiddenChanges:
+    """Compare a resource's hidden values with the entries that the last scan `stored`."""
+    if result.copies:
+        return _compare_policy_copies(result, stored, checker)
+    return _compare_values(result, stored, checker)
+
+
+def _compare_policy_copies(
+    result: ResourceScanResult, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
+) -> HiddenChanges:
+    """Compare a policy that has a copy in each of several targets, such as roles.
+
+    All copies have the same expected values. One copy, unedited if possible, supplies the hashes to store,
+    and each is then compared with those.
+    """
+    edited = {item.target for item in result.differences}
+    source = min(result.copies, key=lambda target: target in edited)
+    reported = tuple(item for item in result.differences if item.target in (NO_TARGET, source))
+    of_source = _compare_values(replace(result.select_copy(source), differences=reported), stored, checker)
+
+    differences = [item for item in of_source.differences if not is_in_document(item.path)]
+    for target in result.copies:
+        of_copy = _compare_values(isolate_copy(result, target), of_source.entries, checker)
+        differences += assign_target(of_copy.differences, target)
+    return replace(of_source, differences=differences)
+
+
+def _compare_values(
+    result: ResourceScanResult, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
+) -> HiddenChanges:
+    hidden_now = _index_unknown(result, checker.encoder.baseline.values, checker.scanner)
+    values = _add_possibly_hidden(hidden_now, result, checker.encoder.record, checker.scanner)
+    reported_paths = [item.path for item in result.differences]
+    keys = {path: hash_value(result.mask_path(Difference(path=path))) for path in values}
+    unmatched_keys = stored.keys() - keys.values()
+
+    changes = HiddenChanges()
+    for path, value in values.items():
+        key = keys[path]
+        changes.detects_edit[path] = False
+        if old := stored.get(key):
+            changes.entries[key] = old
+
+        if overlaps(path, reported_paths):
+            # Only keep the hash, so that the edit is not reported twice. Values inside a missing object have
+            # other keys, so keep the unmatched ones too.
+            if old or (value.change.live is ABSENT and unmatched_keys):
+                for kept_key in sorted(stored.keys() & {key, *unmatched_keys}):
+                    changes.entries[kept_key] = _clear_update(stored[kept_key])
+                changes.hashed_paths.append(path)
+                changes.detects_edit[path] = True
+        elif has_live_value(value) or (old and is_removed(value, result)):
+            is_known = not overlaps(path, hidden_now)
+            check = checker.check(value, old, result, was_compared_with_template=is_known)
+            changes.detects_edit[path] = check.is_hashable
+            if check.entry:
+                changes.entries[key] = check.entry
+            if check.used_earlier_hash:
+                changes.hashed_paths.append(path)
+            if check.difference:
+                changes.differences.append(check.difference)
+    return changes
+
+
+def _clear_update(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
+    """Keep an uncompared hash. The value was read, so a past deploy explains no later value."""
+    return entry.model_copy(update={"follows_update": False})
+
+
+def _add_possibly_hidden(
+    hidden_now: dict[Path, HiddenValue],
+    result: ResourceScanResult,
+    record: ResourceState,
+    scanner: ResourceScanner,
+) -> dict[Path, HiddenValue]:
+    """Also return the values that are known now, but would not be without a request to AWS."""
+    values = hidden_now
+    if record.without_lookups or get_record_tokens(record):
+        offline = resolve_baseline(record.without_lookups or record, scanner.state, OfflineResolver())
+        values = _index_unknown(result, offline.values, scanner)
+        values |= {path: item for path, item in hidden_now.items() if not overlaps(path, values)}
+
+    spec = get_declaration(record.resource_type)
+    if spec is None:
+        return values
+    # A definition in S3 supplies properties (`targets`), and its object can become unreadable.
+    for expansion in spec.expansions:
+        if not record.properties.keys().isdisjoint(expansion.s3_sources):
+            defined = {name: UNKNOWN for name in expansion.targets if name not in record.properties}
+            values = _index_unknown(result, defined, scanner) | values
+    return values
+
+
+def _index_unknown(
+    result: ResourceScanResult, declared: Properties, scanner: ResourceScanner
+) -> dict[Path, HiddenValue]:
+    """Return the live value at each path where `declared` is unknown."""
+    if not contains_unknown(declared):
+        return {}
+    differ = ResourceDiffer.from_record(result.record, declared, scanner.context)
+    return index_hidden_values(differ, declared, result.live)
+
+
+def excuse_unavailable(
+    resource: ResourceResult, baseline: ResolvedBaseline, changes: HiddenChanges
+) -> ResourceResult:
+    """Return the result in which a denied or deleted reference does not make the scan incomplete.
+
+    Such a value is a gap: it was not compared with the template. If hashes watch all of it, edits are
+    still noticed, so the gap is no longer marked as `fixable`.
+    """
+
+    def is_watched(path: Path) -> bool:
+        # A gap has list indexes where a hash has the keys of elements, so compare up to the first index.
+        start = tuple(takewhile(lambda step: isinstance(step, str), path))
+        flags = [flag for other, flag in changes.detects_edit.items() if overlaps(start, [other])]
+        return bool(flags) and all(flags)
+
+    excused = [gap for gap in baseline.gaps if gap.path in baseline.unavailable and is_watched(gap.path)]
+    gaps = list(resource.gaps)
+    for index, gap in enumerate(gaps):
+        if gap in excused:
+            gaps[index] = replace(gap, fixable=False)
+    if excused and not any(gap.fixable for gap in gaps):
+        resource = replace(resource, cause=NotComparedCause.UNRESOLVED_TOKEN)
+    return replace(resource, gaps=tuple(gaps))

@@ -1,0 +1,168 @@
+"""Compares one hidden value, such as that of a NoEcho parameter, with the hash that an earlier scan stored.
+
+The first value that a scan reads is expected. Another one becomes expected only if a deploy updated the
+resource, and `find_origin` takes that as its explanation.
+
+For example, three scans read A, B and B. The stored entry keeps the hash of A as `expected`, and has that of
+B as `last_seen`. B stays a finding even after a deploy, because it was live before. A value C that first
+appears after an update of the resource becomes expected.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from driftwarden.compare.rules.elements import get_element
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Source
+from driftwarden.core.model import Path
+from driftwarden.core.property_paths import overlaps
+from driftwarden.resources.registry import get_read_formats
+from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.hidden.values import HiddenValue
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.storage.document import UnresolvedSnapshot
+from driftwarden.secrets import MASK
+from driftwarden.secrets.output.declaration_hashes import hash_declaration
+
+
+@dataclass(frozen=True, kw_only=True)
+class HashCheck:
+    """The outcome for one value.
+
+    Attributes:
+        entry: What to store in place of the earlier entry, if anything.
+        difference: Set if the value is not the expected one.
+    """
+
+    entry: UnresolvedSnapshot | None = None
+    difference: Difference | None = None
+    is_hashable: bool = True
+    used_earlier_hash: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class HashChecker:
+    """Checks the hidden values of the resource `encoder.record`. `now` is ISO 8601, UTC."""
+
+    encoder: ValueEncoder
+    scanner: ResourceScanner
+    origins: OriginFinder
+    open_finding_paths: Sequence[Path]
+    now: str
+
+    def check(
+        self,
+        value: HiddenValue,
+        old: UnresolvedSnapshot | None,
+        result: ResourceScanResult,
+        *,
+        was_compared_with_template: bool,
+    ) -> HashCheck:
+        """Compare a value with its `old` entry, or record it as the expected one."""
+        if old is None:
+            return self._record_as_expected(value)
+        is_changed = not self._matches(old.expected, value)
+        if is_changed and (was_compared_with_template or self._is_change_explained(old, value, result)):
+            return self._record_as_expected(value)
+        return self._compare(old, value)
+
+    def _is_change_explained(
+        self, old: UnresolvedSnapshot, value: HiddenValue, result: ResourceScanResult
+    ) -> bool:
+        """Return whether an upgrade of Driftwarden or a deploy explains why the hash differs."""
+        path = value.change.path
+        had_drifted = old.expected != old.last_seen
+        if old.read_format != self._sum_read_formats(path) and not had_drifted:
+            return True
+
+        evidence = DeployEvidence.NONE
+        if old.follows_update:
+            evidence = DeployEvidence.RESOURCE_UPDATED
+        is_reported = self._matches(old.last_seen, value) or overlaps(path, self.open_finding_paths)
+        return self.origins.find(result, [value.change], evidence, is_reported=is_reported).is_deploy
+
+    def _record_as_expected(self, value: HiddenValue) -> HashCheck:
+        path = value.change.path
+        live_hash = self.encoder.hash(
+            value.undeclared_scalars, is_secret=self.encoder.is_secret(path, value.change.live)
+        )
+        if live_hash is None:  # A secret cannot be hashed without a key.
+            return HashCheck(is_hashable=False)
+        if overlaps(path, self.open_finding_paths):
+            return HashCheck()  # The value is a reported edit, so it must not become the expected one.
+        return HashCheck(entry=self._build_entry(path, live_hash, since=self.now))
+
+    def _compare(self, old: UnresolvedSnapshot, value: HiddenValue) -> HashCheck:
+        is_secret = self._is_secret(old, value)
+        live_hash = self.encoder.hash(value.undeclared_scalars, is_secret=is_secret)
+        if live_hash is None:
+            return HashCheck(is_hashable=False)
+        entry = self._build_entry(value.change.path, live_hash, since=old.since)
+        if self._matches(old.expected, value):
+            return HashCheck(entry=entry, used_earlier_hash=True)
+
+        drifted = entry.model_copy(
+            update={
+                "expected": old.expected,
+                "declaration": old.declaration,
+                "is_unverified": old.is_unverified,
+            }
+        )
+        difference = self._build_difference(value, drifted)
+        if is_secret:
+            difference = replace(
+                difference, expected=MASK, live=self.encoder.hash(value.scalars, is_secret=True)
+            )
+        return HashCheck(entry=drifted, difference=difference, used_earlier_hash=True)
+
+    def _is_secret(self, old: UnresolvedSnapshot, value: HiddenValue) -> bool:
+        path = value.change.path
+        encoder = self.encoder
+        if not is_keyed(old.expected) and old.declaration == self._hash_declaration(path):
+            # A reference that cannot be resolved counts as a secret, but this one was known to be none.
+            encoder = replace(encoder, baseline=replace(encoder.baseline, mask=None))
+        return encoder.is_secret(path, value.change.live)
+
+    def _build_entry(self, path: Path, live_hash: str, since: str) -> UnresolvedSnapshot:
+        return UnresolvedSnapshot(
+            expected=live_hash,
+            last_seen=live_hash,
+            since=since,
+            declaration=self._hash_declaration(path),
+            read_format=self._sum_read_formats(path),
+        )
+
+    def _build_difference(self, value: HiddenValue, entry: UnresolvedSnapshot) -> Difference:
+        path = value.change.path
+        declared = get_element(self.encoder.record.resource_type, self.encoder.baseline.display_values, path)
+        return Difference(
+            path=path,
+            expected=declared,
+            live=value.change.live,
+            source=Source.SNAPSHOT,
+            since=entry.since,
+            revertible=False,
+            is_unverified=entry.is_unverified,
+            unhashed=value.change,
+        )
+
+    def _matches(self, stored_hash: str, value: HiddenValue) -> bool:
+        """Return whether a stored hash is that of the live value.
+
+        A template can later declare one of the scalars that were hashed, so also try them all.
+        """
+        return any(
+            self.encoder.may_match(stored_hash, texts) for texts in (value.undeclared_scalars, value.scalars)
+        )
+
+    def _hash_declaration(self, path: Path) -> str:
+        record = self.encoder.record
+        return hash_declaration(record.without_lookups or record, path)
+
+    def _sum_read_formats(self, path: Path) -> int:
+        """Return a number that changes if a release reads this property, or all ("*"), in a new format."""
+        return sum(n for name, n in get_read_formats(self.encoder.record).items() if name in (path[0], "*"))

@@ -1,0 +1,143 @@
+"""Watches the policies that another stack attaches, if their template has a secret or unknown part.
+
+Suppose that another stack gives our role a policy whose `Resource` is a NoEcho parameter. The comparison has
+checked the known parts, but reports the policy because it cannot check that one. We store a hash of the live
+policy, and suppress the difference if one of these holds:
+
+- This is the first read of the policy.
+- The policy still has the stored hash.
+- The other stack was deployed since the last scan, and `find_origin` takes that as the explanation.
+
+A policy with more wildcards than its template is never suppressed.
+
+A revision identifies one deploy of the other stack. A stored entry without one marks a finding.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
+from driftwarden.compare.owners.other_stacks import find_foreign_attachments
+from driftwarden.core.answer import NO
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.formatting.names import format_stack_name
+from driftwarden.core.property_paths import iter_nodes, iter_strings
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.storage.document import ForeignPolicySnapshot
+from driftwarden.secrets.output.declaration_hashes import hash_value
+
+_DEPLOYING: Final = "deploying"
+_REASON: Final = "its secret or unknown parts were compared only with an earlier read"
+
+
+def check_hidden_policies(
+    result: ResourceScanResult,
+    stored: Mapping[str, ForeignPolicySnapshot],
+    encoder: ValueEncoder,
+    context: ComparisonContext,
+    origins: OriginFinder,
+) -> tuple[ResourceScanResult, dict[str, ForeignPolicySnapshot]]:
+    """Return the result with the unchanged policies suppressed, and the entries to store."""
+    differences = list(result.differences)
+    # A hash outlives its policy, so that deleting the policy does not make its next document the first.
+    entries = {key: old for key, old in stored.items() if old.expected}
+    for index, item in enumerate(differences):
+        if item.is_expected or not _list_statements(item.live):
+            continue
+        key = hash_value(result.mask_path(item))
+        old = stored.get(key)
+        if trusted := _build_trusted_entry(item, old, result, encoder, context, origins):
+            entries[key] = trusted
+            suppression = Suppression(
+                kind=SuppressionKind.OTHER_STACK, by=f"stack {item.owner_stack}", reason=_REASON
+            )
+            differences[index] = replace(item, suppression=suppression, is_foreign=NO, owner_stack="")
+        elif not item.is_foreign.awaits_deployment:
+            # The policy is a finding. Without a revision, no later deploy can explain it.
+            earlier = old or ForeignPolicySnapshot()
+            entries[key] = ForeignPolicySnapshot(expected=earlier.expected)
+        elif old:
+            entries[key] = old  # Decide after the other stack's deploy.
+    return replace(result, differences=tuple(differences)), entries
+
+
+def _build_trusted_entry(
+    item: Difference,
+    old: ForeignPolicySnapshot | None,
+    result: ResourceScanResult,
+    encoder: ValueEncoder,
+    context: ComparisonContext,
+    origins: OriginFinder,
+) -> ForeignPolicySnapshot | None:
+    """Return the entry to store if the live policy is taken to be the other stack's, or else None."""
+    revision = _find_revision(item, result, context)
+    if not revision:
+        return None
+    live_hash = encoder.hash(_list_statements(item.live), is_secret=True)
+    if not live_hash:
+        return None
+    # An unfinished deploy explains no change yet, so keep the last revision.
+    if old and old.revision and revision == _DEPLOYING:
+        revision = old.revision
+
+    entry = ForeignPolicySnapshot(expected=live_hash, revision=revision)
+    if old is None or old.expected == live_hash:
+        return entry
+    evidence = DeployEvidence.NONE
+    if old.revision not in ("", revision):
+        evidence = DeployEvidence.OWNER_DEPLOYED
+    if origins.find(result, [item], evidence).is_deploy:
+        return entry
+    return None
+
+
+def _find_revision(item: Difference, result: ResourceScanResult, context: ComparisonContext) -> str:
+    """Return the revision of the stack that declares the policy's known parts and all of its wildcards.
+
+    Returns:
+        `_DEPLOYING` if that stack has no revision at the moment, and "" if there is no such stack.
+    """
+    if item.is_foreign != HIDDEN_DECLARATION:
+        return ""
+    for other in find_foreign_attachments(result.record, str(item.path[0]), context.other_stacks):
+        declared = _list_statements(other.properties)
+        is_owner = format_stack_name(other.stack) == item.owner_stack
+        if not (is_owner and declared):
+            continue
+        if _count_wildcards(_list_statements(item.live)) <= _count_wildcards(declared):
+            return other.stack_revision or _DEPLOYING
+    return ""
+
+
+def _list_statements(value: Any) -> list[Any]:
+    """List the statements of all policy documents in a value."""
+    statements: list[Any] = []
+    for node in iter_nodes(value):
+        document = try_parse_json(node)
+        if is_policy(document):
+            statements += list_or_empty(document["Statement"]) or [document["Statement"]]
+    return statements
+
+
+def _count_wildcards(statements: list[Any]) -> Counter[tuple[str, str]]:
+    """Count the values that stand for all actions of a service, all resources or all principals."""
+    counts: Counter[tuple[str, str]] = Counter()
+    for statement in statements:
+        if not isinstance(statement, Mapping):
+            continue
+        for name, value in statement.items():
+            for text in iter_strings(value):
+                if text == "*" or text.endswith(":*"):
+                    counts[name, text] += 1
+    return counts

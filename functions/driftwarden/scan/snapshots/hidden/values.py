@@ -1,0 +1,137 @@
+"""Finds the live values at the paths whose declared value is hidden from us.
+
+For example, an environment variable that comes from a NoEcho parameter is declared as UNKNOWN. This module
+pairs it with the live variable, so that `changes.py` can hash that and notice a later edit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
+
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.coverage import is_editable
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.elements import index_elements
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
+from driftwarden.core.property_paths import get_value
+from driftwarden.core.unknown_values import contains_unknown
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed
+from driftwarden.secrets import MASK
+
+
+class HiddenValue(NamedTuple):
+    """The declared and the live value at a path.
+
+    Attributes:
+        change: Both values. The expected one contains UNKNOWN.
+        scalars: The live scalars in the fields that are unknown.
+        undeclared_scalars: Those that no known element of the same list declares.
+
+    If `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `scalars` is both and `undeclared_scalars`
+    is "b".
+    """
+
+    change: Difference
+    scalars: list[str]
+    undeclared_scalars: list[str]
+
+
+def index_hidden_values(
+    differ: ResourceDiffer, values: Properties, live_values: Properties | None
+) -> dict[Path, HiddenValue]:
+    """Return the declared and the live value at each path where `values` is unknown."""
+    found = {}
+    for path, expected, live in _iter_unresolved(differ, differ.root, values, live_values):
+        matched = set(_iter_matched(expected, live))
+        declared = set(_iter_matched(expected, expected))
+        change = Difference(path=path, expected=expected, live=live)
+        found[path] = HiddenValue(change, sorted(matched), sorted(matched - declared))
+    return found
+
+
+def has_live_value(value: HiddenValue) -> bool:
+    """Return whether the value exists in AWS and was read completely."""
+    return value.change.live is not ABSENT and not contains_unknown(value.change.live)
+
+
+def is_removed(value: HiddenValue, result: ResourceScanResult) -> bool:
+    """Return whether a complete read lacks the value.
+
+    The comparison with the template accepts that, because an unknown value may be empty or `AWS::NoValue`.
+    """
+    change = value.change
+    if contains_unknown(get_value(result.live, change.path[:1])):
+        return False
+    return change.expected is UNKNOWN and change.live is ABSENT
+
+
+def _iter_unresolved(
+    differ: ResourceDiffer, prop: PropertyContext, expected: Any, live: Any
+) -> Iterator[tuple[Path, Any, Any]]:
+    """Yield (path, expected, live) at the deepest addressable paths that contain an unknown value."""
+    if (
+        not contains_unknown(expected)
+        or prop.never_read_back
+        or not is_editable(prop.rules.schema.name, prop.schema_path)
+    ):
+        return
+    if isinstance(expected, Mapping) and isinstance(live, Mapping):
+        for name, value in expected.items():
+            yield from _iter_unresolved(differ, prop.get_child(name), value, live.get(name, ABSENT))
+    elif (elements := index_elements(prop, expected)) is not None:
+        yield from _iter_elements(differ, prop, elements, index_elements(prop, live) or {})
+    elif not is_externally_managed(prop):
+        yield prop.path, expected, live
+
+
+def _iter_elements(
+    differ: ResourceDiffer, prop: PropertyContext, expected: Mapping[str, Any], live: Mapping[str, Any]
+) -> Iterator[tuple[Path, Any, Any]]:
+    """Yield (path, expected, live) for the elements of a keyed list that contain an unknown value.
+
+    Those whose key is unknown too are yielded together, at the list's path. Their live value is ABSENT unless
+    as many live elements match as are declared. Elements that other resources attach do not count.
+    """
+    for key, item in expected.items():
+        if MASK not in key and contains_unknown(item):
+            yield (*prop.path, key), item, live.get(key, ABSENT)
+
+    # An element with an unknown key is found by its other fields.
+    unnamed = [item for key, item in expected.items() if MASK in key]
+    if not unnamed:
+        return
+    extra = [item for key, item in live.items() if key not in expected]
+    matches = [
+        item
+        for item in differ.remove_sibling_values(prop, [], extra)
+        if any(differ.is_equivalent(prop.element, declared, item) for declared in unnamed)
+    ]
+    if len(matches) == len(unnamed):
+        yield prop.path, unnamed, matches
+    else:
+        yield prop.path, unnamed, ABSENT
+
+
+def _iter_matched(expected: Any, live: Any) -> Iterator[str]:
+    """Yield the live scalars in the fields that are unknown, so that order and new defaults do not count."""
+    if live is ABSENT or not contains_unknown(expected):
+        return
+    live = try_parse_json(live)
+    if isinstance(live, list):
+        for item in live:
+            yield from _iter_matched(expected, item)
+    elif isinstance(expected, list):
+        for item in expected:
+            yield from _iter_matched(item, live)
+    elif isinstance(live, Mapping):
+        for name, item in live.items():
+            inner: Any = UNKNOWN
+            if isinstance(expected, Mapping):
+                inner = expected.get(name)
+            yield from (f"{name}={text}" for text in _iter_matched(inner, item))
+    else:
+        yield str(live)

@@ -1,0 +1,85 @@
+"""Reads and writes the two S3 objects of a stack's snapshot.
+
+A snapshot is the only record of the values it holds, so it has a backup that replaces it if it is lost or
+corrupt.
+"""
+
+from __future__ import annotations
+
+from driftwarden.core.model import StackId
+from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.reports.storage.conditional import put_if_unchanged
+from driftwarden.reports.storage.corrupt import preserve_invalid
+from driftwarden.reports.storage.keys import (
+    build_corrupt_prefix,
+    build_snapshot_backup_key,
+    build_snapshot_key,
+)
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.snapshots.storage.document import StackSnapshot
+
+
+class SnapshotObjects:
+    """The primary object and its backup. Call `load` first.
+
+    Attributes:
+        loaded: The primary object, or else its backup. None if neither is usable.
+        invalid: The objects that could not be parsed, by S3 key.
+    """
+
+    stack: StackId
+
+    def __init__(self, bucket: ReportBucket) -> None:
+        self.loaded: StackSnapshot | None = None
+        self.invalid: dict[str, InvalidObjectError] = {}
+        self._bucket = bucket
+        self._primary: StackSnapshot | None = None
+        self._etag: str | None = None
+        self._has_backup = False
+
+    @property
+    def loaded_or_empty(self) -> StackSnapshot:
+        return self.loaded or StackSnapshot(stack="", region="", resources={})
+
+    def load(self, stack: StackId) -> None:
+        """Read both objects. Raises PublishError if an S3 request fails."""
+        self.stack = stack
+        key = build_snapshot_key(stack)
+        body, self._etag = self._bucket.get(key) or (None, None)
+        self._primary = self._parse(key, body)
+
+        backup_key = build_snapshot_backup_key(stack)
+        backup_body = self._bucket.get_body(backup_key)
+        backup = self._primary
+        if self._primary is None or backup_body != body:
+            backup = self._parse(backup_key, backup_body)
+        self.loaded = self._primary or backup
+        self._has_backup = backup is not None
+
+    def preserve(self, key: str) -> str:
+        """Copy one of the `invalid` objects, and return a message for the report. Raises PublishError."""
+        notice = preserve_invalid(self._bucket, key, self.invalid[key], build_corrupt_prefix(self.stack))
+        if self.loaded is None:
+            return f"{notice.message} A new snapshot records the undeclared values as they are now."
+        if self._primary:
+            return notice.message
+        return f"{notice.message} Its backup is used."
+
+    def save(self, snapshot: StackSnapshot) -> None:
+        """Write both objects, unless they are up to date. Raises PublishError."""
+        if snapshot == self._primary and self._has_backup:
+            return
+        # The backup is written first, so that it is never older than the snapshot.
+        body = snapshot.to_json_bytes()
+        self._bucket.put(build_snapshot_backup_key(self.stack), body)
+        put_if_unchanged(self._bucket, build_snapshot_key(self.stack), body, self._etag)
+
+    def _parse(self, key: str, body: bytes | None) -> StackSnapshot | None:
+        try:
+            if body is None:
+                return None
+            return StackSnapshot.parse(body)
+        except InvalidObjectError as error:
+            self.invalid[key] = error
+            error.raise_if_newer(self._bucket.name, key)
+            return None

@@ -1,0 +1,176 @@
+"""Keeps keyed hashes of a stack's secrets, so that they stay masked when they move or are replaced.
+
+For example, a password is rotated and someone pastes the old one into a description. Only its stored hash
+still identifies it. Each hash comes with the secret's length, so without the key we mask by length instead.
+
+A stack's relatives are the other stacks in its tree of nested stacks. They can pass secrets to each other.
+"""
+
+from __future__ import annotations
+
+import logging
+from base64 import b64decode
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import PublishError, StateError
+from driftwarden.core.model import StackId
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.reports.storage.keys import build_snapshot_key
+from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.resource.secret_sources import list_relatives
+from driftwarden.scan.snapshots.storage.document import MAX_SECRET_HASHES, StackSnapshot, parse_snapshot
+from driftwarden.secrets import MASK
+from driftwarden.secrets.by_value.hashes import HashMatcher, get_secret_length, hash_secret
+from driftwarden.secrets.by_value.parts import split_secret
+from driftwarden.secrets.output.findings import MASKED_VALUE
+from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
+from driftwarden.secrets.text.references import may_contain_secrets
+
+log = logging.getLogger(__name__)
+
+
+class SecretHashes:
+    """Passes the stored hashes of a stack and its relatives to the redactor, for one comparison.
+
+    Call the methods in this order:
+    1. `load`, before the comparison, because it decides what is stored as plain text.
+    2. `update`, after the comparison, if a snapshot will be stored.
+    3. `mask_unchecked`, even if an earlier step failed.
+
+    A secret is "unchecked" if the redactor cannot search for it, because its hash or the key is unavailable.
+    """
+
+    def __init__(self, scanner: ResourceScanner, bucket: ReportBucket, key_clients: Clients) -> None:
+        self._scanner = scanner
+        self._redactor = scanner.resolver.redactor
+        self._bucket = bucket
+        self._clients = key_clients
+        # The lengths of the secrets whose hashes were read, but whose key is unavailable.
+        self._lengths_without_key: set[int] = set()
+        # Whether there may be hashes that were not read, so that not even their lengths are known.
+        self._has_unread_hashes = any(map(may_contain_secrets, scanner.state.records.values()))
+
+    @property
+    def _has_unchecked_secrets(self) -> bool:
+        return self._has_unread_hashes or bool(self._lengths_without_key)
+
+    def load(self, snapshot: StackSnapshot | None, get_key: Callable[[], bytes | None]) -> None:
+        """Load the hashes of the stack's own snapshot with its data key, and those of its relatives."""
+        self._has_unread_hashes = False
+        self._lengths_without_key = set()
+        if snapshot:
+            self.add(snapshot.secrets, get_key)
+        self._load_relatives()
+
+    def add(self, secrets: Sequence[str], get_key: Callable[[], bytes | None]) -> None:
+        """Load stored hashes. `get_key` returns the data key with which they were made."""
+        if not secrets:
+            return
+        earlier = self._lengths_without_key
+        # Set first, because `get_key` can raise.
+        self._lengths_without_key = earlier | set(map(get_secret_length, secrets))
+        if key := get_key():
+            self._redactor.add_hashes(HashMatcher(key, secrets))
+            self._lengths_without_key = earlier
+
+    def _load_relatives(self) -> None:
+        state = self._scanner.state
+        # Relatives share the redactor, so each tree of stacks is read only once.
+        source = ("hashes", state.ref.root)
+        if source in self._redactor.searched_sources:
+            return
+        try:
+            for ref in list_relatives(state):
+                self._load_relative(StackId.from_ref(ref, self._scanner.access.clients.account_id))
+        except (PublishError, StateError, *AWS_ERRORS) as error:
+            log.warning("The secret hashes of related stacks were not read, so more is masked: %s", error)
+            self._has_unread_hashes = True
+        if not self._has_unchecked_secrets:
+            self._redactor.searched_sources.add(source)
+
+    def _load_relative(self, stack: StackId) -> None:
+        snapshot = parse_snapshot(self._bucket.get_body(build_snapshot_key(stack)))
+        if snapshot and snapshot.secrets:
+            key = decrypt_key(self._clients, stack, snapshot.encrypted_key)
+            self._redactor.add_hashes(HashMatcher(key, snapshot.secrets))
+
+    def mask_unchecked(self, results: Sequence[ResourceScanResult]) -> None:
+        """If hashes or their key were unavailable, mask each differing text that could hold a secret."""
+        if not self._has_unchecked_secrets:
+            return
+        lengths = set(self._lengths_without_key)
+        if self._has_unread_hashes:
+            lengths.add(MIN_SECRET_LENGTH)  # Assume the shortest secret, which any longer text can contain.
+        for result in results:
+            for text in _iter_possible_secrets(result, lengths):
+                self._redactor.add_no_echo(text)
+
+    def update(
+        self,
+        stored: Sequence[str],
+        results: Sequence[ResourceScanResult],
+        get_key: Callable[[], bytes | None],
+    ) -> tuple[str, ...]:
+        """Return the hashes to store. Beyond the limit, those that were live longest ago are dropped."""
+        current = self._hash_current_secrets(results, get_key)
+        entries = tuple(stored)
+        # Keep the order if nothing is new, so that the snapshot need not be written.
+        if not set(current) <= set(stored):
+            entries = tuple(dict.fromkeys((*current, *stored)))
+        return entries[:MAX_SECRET_HASHES]
+
+    def _hash_current_secrets(
+        self, results: Sequence[ResourceScanResult], get_key: Callable[[], bytes | None]
+    ) -> list[str]:
+        """Hash the secrets of this scan. `get_key` can call KMS, so it runs only if there is a secret."""
+        parts: set[str] = set()
+        for result in results:
+            for value in result.secret_values:
+                parts.update(split_secret(value, ""))
+        # Hash only the parts that the redactor masks completely.
+        secrets = [part for part in parts - {MASK} if self._redactor.redact(part) == MASKED_VALUE]
+        if not secrets:
+            return []
+
+        key = get_key()
+        if not key:
+            return []
+        return sorted(hash_secret(key, secret) for secret in secrets)
+
+
+def _iter_possible_secrets(result: ResourceScanResult, secret_lengths: set[int]) -> Iterator[str]:
+    """Yield the texts of a resource's differences that are not in its baseline and could hold a secret."""
+    declared = set(iter_strings(result.record.baseline))
+    for item in result.differences:
+        path_keys = [key for key in item.path[1:] if isinstance(key, str)]
+        texts = {*path_keys, *iter_strings([item.expected, item.live])} - declared
+        yield from (text for text in texts if _could_hold_secret(text, path_keys, secret_lengths))
+
+
+def _could_hold_secret(text: str, path_keys: Sequence[str], secret_lengths: set[int]) -> bool:
+    if any(text in key for key in path_keys):
+        # A path identifies its finding, so it is masked only for a text of exactly a secret's length.
+        return len(text) in secret_lengths
+    return len(text) >= min(secret_lengths)
+
+
+def decrypt_key(clients: Clients, stack: StackId, encrypted_key: str, **params: Any) -> bytes:
+    """Return the data key of a stack's snapshot. Raises botocore's errors if kms:Decrypt fails."""
+    response = clients.retrying_client("kms").decrypt(
+        CiphertextBlob=b64decode(encrypted_key), EncryptionContext=build_encryption_context(stack), **params
+    )
+    return bytes(response["Plaintext"])
+
+
+def build_encryption_context(stack: StackId) -> dict[str, str]:
+    """Return the context that limits KMS access to a stack's snapshot key, excluding the bucket's objects."""
+    return {
+        "driftwarden": "snapshots",
+        "account": stack.account,
+        "region": stack.region,
+        "stack": stack.qualified_name,
+    }

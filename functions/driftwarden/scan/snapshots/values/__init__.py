@@ -1,0 +1,1 @@
+"""Selects, compares and updates the values that a snapshot keeps."""

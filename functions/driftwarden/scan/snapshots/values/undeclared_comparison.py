@@ -1,0 +1,178 @@
+"""Finds edits of undeclared values, by comparing a read with the snapshot of an earlier scan.
+
+The snapshot has hashes in place of secrets. A mask in it matches any value, and a later read supplies the
+real one.
+
+Harmless changes, such as a default that AWS filled in, are first merged into it. What still differs is an
+edit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules.explain import PathDecision, Verdict
+from driftwarden.compare.split import find_differences
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
+from driftwarden.resources.registry import list_watched_names
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.watched import WatchedValues
+from driftwarden.scan.snapshots.values.undeclared_merge import UndeclaredMerger
+from driftwarden.scan.snapshots.values.undeclared_values import (
+    get_template_values,
+    is_outside_capture,
+    read_undeclared_values,
+)
+from driftwarden.secrets import MASK
+
+
+class UndeclaredComparison:
+    """Compares one read of a resource with the values that the snapshot has and cdkd's capture lacks.
+
+    Args:
+        undeclared_values: The values from the snapshot.
+        record: The resource's state. The properties that cdkd captured are skipped.
+        result: The comparison of `record` with its template and with cdkd's capture.
+        encoder: Replaces secrets with hashes, and restores those that match a live value.
+        context: The resource's stack.
+        has_other_botocore: Another version read the watched fields, so a new key in one is no edit.
+    """
+
+    def __init__(
+        self,
+        undeclared_values: Properties,
+        record: ResourceState,
+        result: ResourceScanResult,
+        encoder: ValueEncoder,
+        context: ComparisonContext,
+        *,
+        has_other_botocore: bool = False,
+    ) -> None:
+        self._undeclared_values = undeclared_values
+        self._record = record
+        self._result = result
+        self._encoder = encoder
+        self._context = context
+        self._has_other_botocore = has_other_botocore
+        self._stored = {
+            name: value
+            for name, value in undeclared_values.items()
+            if name not in (record.cdkd_capture or ())
+        }
+        self._current = read_undeclared_values(result, record)
+        root = get_root_context(record.resource_type)
+        merger = UndeclaredMerger(record, result.live or {}, encoder, context)
+        self._expected = merger.merge(root, self._stored, self._current, get_template_values(result, record))
+        self._watched_names: set[str] = set()
+        if result.watched:
+            self._merge_watched(result.watched)
+
+    def _merge_watched(self, watched: WatchedValues) -> None:
+        """Decide about the watched fields by their declarations, since the schema lacks them."""
+        # What one reader watches can be an ordinary property in Cloud Control's response.
+        self._watched_names = (
+            list_watched_names(self._record.resource_type) - (self._result.live or {}).keys()
+        )
+        for name in self._watched_names:
+            stored = self._encoder.restore(self._stored.get(name, ABSENT), self._current.get(name, ABSENT))
+            merged = watched.merge(name, stored, has_other_botocore=self._has_other_botocore)
+            self._expected = replace_value(self._expected, (name,), merged)
+
+    def iter_changes(self) -> Iterator[Difference]:
+        """Yield the differences from the snapshot. Their secrets are hashed."""
+        if self._result.watched:
+            yield from self._iter_watched_changes(self._result.watched)
+        differing = iter_differing_paths(self._expected, self._current, ())
+        # `find_hidden_changes` follows a value that became unknown, as when its S3 object expired.
+        paths = [path for path in differing if get_value(self._current, path) is not UNKNOWN]
+        paths = [path for path in paths if path[0] not in self._watched_names]
+        if not paths:
+            return
+
+        # Let the usual comparison judge these paths, so that a mere change of format is not reported.
+        live = {**self._current, **(self._result.live or {})}
+        expected = live
+        for path in paths:
+            expected = replace_value(expected, path, get_value(self._expected, path))
+        # The comparison guesses whether a property without an expected value is a default. We know that it
+        # was unset, and None tells it so.
+        expected = dict.fromkeys(live) | expected
+        record = replace(self._record, cdkd_capture=expected)
+        for item in find_differences(record, expected, live, self._context):
+            if overlaps(item.path, paths):
+                before = item.expected
+                if before is None:
+                    before = ABSENT
+                yield self._encoder.encode_difference(replace(item, expected=before))
+
+    def _iter_watched_changes(self, watched: WatchedValues) -> Iterator[Difference]:
+        for name in sorted(self._watched_names):
+            expected = self._expected.get(name, ABSENT)
+            live = self._current.get(name, ABSENT)
+            if live is not UNKNOWN and expected != live:
+                is_foreign = watched.check_other_stacks(name)
+                item = Difference(path=(name,), expected=expected, live=live, is_foreign=is_foreign)
+                yield self._encoder.encode_difference(item)
+
+    def iter_decisions(self, earlier: Properties) -> Iterator[PathDecision]:
+        """Yield a decision for each value that is as in the snapshot that an earlier scan stored."""
+        for path in _iter_unchanged((), earlier, self._encoder.encode(self._current)):
+            yield PathDecision(
+                path, Verdict.EQUAL, "The live value equals the one in the scanner's snapshot."
+            )
+
+    def update_undeclared_values(self) -> dict[str, Any]:
+        """Return the stored values and those that became available, but none that `result` reports."""
+        values = self._stored
+        if self._expected != self._stored:
+            values = self._encoder.encode(self._expected)
+
+        for item in self._result.differences:
+            # A child or another stack's element is never compared with the snapshot.
+            is_foreign_element = item.parent is not None and item.is_expected and item.expected is ABSENT
+            if item.kind is not Kind.ADDITION and not is_foreign_element:
+                values = self._exclude_reported(values, item)
+        captured_by_cdkd = {
+            name: value for name, value in self._undeclared_values.items() if name not in self._stored
+        }
+        return captured_by_cdkd | values
+
+    def _exclude_reported(self, values: dict[str, Any], item: Difference) -> Any:
+        """Return `values` without the live value of a difference, so that the edit is never expected.
+
+        The stored value is kept. If it already is the edited value, as in a first scan, it is masked.
+        Otherwise undoing the edit would be a new finding.
+        """
+        path: Path = self._result.mask_path(item.parent or item)
+        while len(path) > 1 and not isinstance(get_value(values, path[:-1]), Mapping):
+            path = path[:-1]
+        if not path or not is_outside_capture(self._record, path):
+            return values
+
+        stored = get_value(self._stored, path)
+        current = get_value(self._current, path)
+        is_read = current is not ABSENT or get_value(self._record.properties, path) is not ABSENT
+        if is_read and self._encoder.restore(stored, current) == current:
+            return replace_value(values, path, MASK)
+        return replace_value(values, path, stored)
+
+
+def _iter_unchanged(path: Path, stored: Any, live: Any) -> Iterator[Path]:
+    """Yield the paths of the innermost live values that are as stored. The order of lists is ignored."""
+    if live and isinstance(live, Mapping):
+        for name, item in live.items():
+            yield from _iter_unchanged((*path, name), get_value(stored, (name,)), item)
+    elif live and isinstance(live, list) and isinstance(stored, list):
+        for index, item in enumerate(live):
+            if item in stored:
+                yield from _iter_unchanged((*path, index), item, item)
+    elif path and stored == live and live != MASK:
+        yield path

@@ -1,0 +1,180 @@
+"""Merges harmless live changes into the undeclared values that an earlier scan stored.
+
+Not every change is an edit: AWS also fills in defaults and adds new fields. For example:
+
+    stored: {"Size": 10}
+    live:   {"Size": 20, "NewFeature": "off"}
+    merged: {"Size": 10, "NewFeature": "off"}, so only `Size` is reported
+
+Stored secrets are hashed. `encoder.restore` puts the live value back wherever a hash matches it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, NamedTuple
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.declared.template import mark_unknown_values
+from driftwarden.compare.differ.objects import is_new_field
+from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.blocks import is_deeply_empty
+from driftwarden.compare.values.kms import is_resolved_alias
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.property_paths import map_leaves
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
+from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed, is_object_list
+from driftwarden.secrets.by_path.aliases import get_ignoring_case
+
+
+class _Element(NamedTuple):
+    """An element of a stored list, and the declared element that it matches, or None."""
+
+    value: Any
+    template: Any
+
+
+@dataclass(frozen=True)
+class UndeclaredMerger:
+    """Merges the values of one resource. Some defaults depend on its other `live_properties`."""
+
+    record: ResourceState
+    live_properties: Properties
+    encoder: ValueEncoder
+    context: ComparisonContext
+
+    def merge(self, prop: PropertyContext, stored: Any, live: Any, declared: Any) -> Any:
+        """Return the value to expect: `live` to adopt a change, or `stored` to report it.
+
+        A change is adopted if no person made it, or if the comparison with the template already judges it.
+        Objects, and declared lists of objects, are decided part by part.
+        """
+        if stored == live or live is UNKNOWN:
+            return stored
+        if self.encoder.restore(stored, live) == live:
+            return live  # Unchanged, but stored as a hash or mask.
+        if is_object_list(declared) and not prop.is_resource_tags and _may_be_lists(stored, live):
+            return self._merge_list(prop, stored, live, declared)
+        if prop.path and (prop.is_resource_tags or is_externally_managed(prop)):
+            return live
+
+        if declared is not ABSENT and not is_resolved_alias(declared, live):
+            if isinstance(live, Mapping) and isinstance(declared, Mapping):
+                return self._merge_fields(prop, stored, live, declared)
+            return live  # It was compared with the template.
+        if isinstance(live, Mapping) and isinstance(stored, Mapping):
+            return self._merge_fields(prop, stored, live, {})
+        return self.encoder.restore(stored, live)
+
+    def _merge_fields(
+        self, prop: PropertyContext, stored: Any, live: Properties, declared: Properties
+    ) -> dict[str, Any]:
+        """Merge an object field by field. A field that the service filled in is adopted."""
+        if not isinstance(stored, Mapping):
+            stored = {}
+        fields = {}
+        for name in {**live, **stored}:
+            before = stored.get(name, ABSENT)
+            after = live.get(name, ABSENT)
+            template = get_ignoring_case(declared, name)
+            if before != after:
+                neighbours = {**declared, **live}
+                is_set_by_aws = template is ABSENT and self._is_set_by_aws(prop, name, before, neighbours)
+                if not is_set_by_aws:
+                    after = self.merge(prop.get_child(name), before, after, template)
+            if after is not ABSENT:
+                fields[name] = after
+        return fields
+
+    def _is_set_by_aws(self, parent: PropertyContext, name: str, stored: Any, fields: Properties) -> bool:
+        """Return whether the service, rather than a person, set an undeclared field."""
+        prop = parent.get_child(name)
+        live = fields.get(name, UNKNOWN)
+        if live is UNKNOWN:
+            return False
+        if stored is not ABSENT:
+            # The field had a value. The service replaces only an empty immutable value, or an id: S3
+            # generates one for each rule that has none, whenever the list is written.
+            is_generated_id = name == "Id" and not parent.is_named_property
+            return is_generated_id or (prop.create_only and is_deeply_empty(stored))
+
+        # The field has appeared. That is no edit if it is immutable, empty, new in AWS, or a default.
+        if prop.create_only or is_deeply_empty(live) or is_new_field(parent, name, self.record.schema_date):
+            return True
+
+        default = prop.get_initial_value(fields, self.live_properties)
+        is_object = default is ABSENT and isinstance(live, Mapping) and prop.shape.properties
+        if is_object and all(self._is_set_by_aws(prop, key, ABSENT, live) for key in live):
+            return True
+        # Some defaults apply only once a person sets their object, as with `EventBridgeEnabled`, so they
+        # explain nothing. An UNKNOWN default means that the service chooses the value.
+        is_default = default == live and prop.has_applicable_default
+        return is_default or default is UNKNOWN or live == prop.spec.reset_value
+
+    def _merge_list(self, prop: PropertyContext, stored: Any, live: Any, declared: list[Any]) -> Any:
+        """Merge a declared list of objects. ABSENT stands for one that equals the template."""
+        before = declared if stored is ABSENT else stored
+        after = declared if live is ABSENT else live
+        merged = self._merge_elements(prop, before, after, declared)
+        if merged == after:
+            return live
+        return merged
+
+    def _merge_elements(
+        self, prop: PropertyContext, stored: list[Any], live: list[Any], declared: list[Any]
+    ) -> list[Any]:
+        """Return the expected elements of a declared list of objects.
+
+        A live element that is not stored is merged with its earlier version: the missing stored element that
+        matches the same declared one. Added and removed elements are adopted, because the comparison with the
+        template reports them. If that comparison allows undeclared elements, those stay as stored.
+        """
+        # The longest declaration is the most specific one, so try it first.
+        templates = sorted(map(mark_unknown_values, declared), key=lambda item: -len(str(item)))
+        missing = [
+            _Element(item, self._find_template(prop, templates, item)) for item in stored if item not in live
+        ]
+        # The service adds elements to these lists, such as a load balancer's attributes.
+        allows_undeclared = prop.spec.kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES)
+
+        merged = []
+        for item in live:
+            if item in stored:
+                merged.append(item)
+                continue
+            template = self._find_template(prop, templates, item)
+            earlier = next((old for old in missing if template and old.template is template), None)
+            if earlier:
+                missing.remove(earlier)
+                merged.append(self.merge(prop.element, earlier.value, item, template))
+            elif template is not None or not allows_undeclared:
+                merged.append(item)
+        if allows_undeclared:
+            merged += [old.value for old in missing if old.template is None]
+        return merged
+
+    def _find_template(self, prop: PropertyContext, templates: list[Any], element: Any) -> Any:
+        """Return the first declared element that matches, or None. A hash matches any declared value."""
+        known = map_leaves(element, _replace_hash_with_unknown)
+        for template in templates:
+            if self._differ.matches_template(prop.element, template, known):
+                return template
+        return None
+
+    @cached_property
+    def _differ(self) -> ResourceDiffer:
+        return ResourceDiffer.from_record(self.record, self.record.properties, self.context)
+
+
+def _may_be_lists(*values: Any) -> bool:
+    return all(value is ABSENT or isinstance(value, list) for value in values)
+
+
+def _replace_hash_with_unknown(leaf: Any) -> Any:
+    if is_hashed(leaf):
+        return UNKNOWN
+    return leaf

@@ -1,0 +1,166 @@
+"""The updates of a resource's snapshot. Each function returns a copy.
+
+A mask in `deployment.undeclared_values` matches any value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+
+from driftwarden.compare.declared.stack_tags import add_stack_tags, list_live_stack_tags
+from driftwarden.compare.rules.elements import get_element
+from driftwarden.core.code_check import CodeCheck
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, StateOrigin
+from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.resources.registry import get_read_formats, select_reader
+from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.origin import Origin
+from driftwarden.scan.snapshots.storage.document import (
+    DeploymentSnapshot,
+    DeployStamp,
+    RecordedOrigin,
+    ResourceSnapshot,
+)
+from driftwarden.scan.snapshots.values.deployments import build_stamp, merge_values, select_paths
+from driftwarden.scan.snapshots.values.template_change import count_declared_fields
+from driftwarden.scan.snapshots.values.undeclared_values import is_outside_capture
+from driftwarden.secrets.output.declaration_hashes import hash_value
+from driftwarden.secrets.text.references import MASK
+
+
+def complete_stamp(
+    snapshot: ResourceSnapshot, deployment: DeploymentSnapshot, record: ResourceState, origin: StateOrigin
+) -> DeploymentSnapshot:
+    """Add the fields that release 0.6.0 did not store. It kept the revision with each hidden value."""
+    if deployment.revision:
+        return deployment
+    stored = (entry.revision for entry in snapshot.unresolved.values())
+    revision = next(filter(None, stored), "") or build_stamp(record, origin).revision
+    return deployment.model_copy(
+        update={"revision": revision, "declared_fields": count_declared_fields(record)}
+    )
+
+
+def follow_deploy(
+    snapshot: ResourceSnapshot, old: DeployStamp, new: DeploymentSnapshot, record: ResourceState
+) -> ResourceSnapshot:
+    """Mark the hidden values that a deploy can have changed, and drop the origins that it made obsolete.
+
+    A mark lasts until its value is read, which need not happen in this scan.
+    """
+    marks = {}
+    if new.may_be_updated_since(old):
+        marks["is_unverified"] = True
+    if new.is_updated_since(old):
+        marks["follows_update"] = True
+    unresolved = {key: entry.model_copy(update=marks) for key, entry in snapshot.unresolved.items()}
+
+    def is_watched(path: Path) -> bool:
+        is_stored = get_element(record.resource_type, new.undeclared_values, path) is not ABSENT
+        return is_stored or hash_value(path) in {*unresolved, *snapshot.foreign_policies}
+
+    origins = tuple(entry for entry in snapshot.origins if is_watched(entry.path))
+    return snapshot.model_copy(update={"unresolved": unresolved, "origins": origins})
+
+
+def record_origins(
+    snapshot: ResourceSnapshot, found: Mapping[Path, Origin], result: ResourceScanResult, now: str
+) -> ResourceSnapshot:
+    """Store the decisions of this scan. The reason for an edit is kept only while `result` reports it."""
+    if not (found or snapshot.origins):
+        return snapshot
+    reported = [result.mask_path(item) for item in result.differences if not item.suppression]
+    entries = {entry.path: entry for entry in snapshot.origins if entry.path not in found}
+    for path, origin in found.items():
+        # An adopted value can still be reported, for example if CloudTrail shows another writer.
+        if not (origin.is_deploy and overlaps(path, reported)):
+            entries[path] = RecordedOrigin(
+                path=path, is_adopted=origin.is_deploy, reason=origin.reason, at=now
+            )
+    kept = tuple(entry for entry in entries.values() if entry.is_adopted or overlaps(entry.path, reported))
+    return snapshot.model_copy(update={"origins": kept})
+
+
+def forget_values(
+    snapshot: ResourceSnapshot, paths: Sequence[Path], record: ResourceState
+) -> ResourceSnapshot:
+    """Mask what the scanner stored at these paths, so that undoing the edit there is no new finding."""
+    if not snapshot.deployment:
+        return snapshot
+    undeclared_values = snapshot.deployment.undeclared_values
+    for path in paths:
+        if is_outside_capture(record, path) and isinstance(get_value(undeclared_values, path[:-1]), Mapping):
+            undeclared_values = replace_value(undeclared_values, path, MASK)
+    deployment = snapshot.deployment.model_copy(update={"undeclared_values": undeclared_values})
+    return snapshot.model_copy(update={"deployment": deployment})
+
+
+def record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:
+    """Store the check, and its expected hash for a later scan that cannot download the code."""
+    deployment = snapshot.deployment
+    if (
+        deployment
+        and deployment.undeclared_values
+        and check.expected_hash
+        and CODE_HASH in deployment.undeclared_values
+    ):
+        undeclared_values = deployment.undeclared_values | {CODE_HASH: check.expected_hash}
+        deployment = deployment.model_copy(update={"undeclared_values": undeclared_values})
+    return snapshot.model_copy(update={"code": check, "deployment": deployment})
+
+
+def record_ended_acceptances(snapshot: ResourceSnapshot, ids: Iterable[str]) -> ResourceSnapshot:
+    """Scanners cannot edit the acceptances, so the snapshot records which ones ended."""
+    if not snapshot.deployment:
+        return snapshot
+    ended = tuple(dict.fromkeys((*snapshot.deployment.ended_acceptances, *ids)))
+    deployment = snapshot.deployment.model_copy(update={"ended_acceptances": ended})
+    return snapshot.model_copy(update={"deployment": deployment})
+
+
+def follow_stack_tags(
+    snapshot: ResourceSnapshot, record: ResourceState, live: Properties
+) -> tuple[ResourceSnapshot, ResourceState]:
+    """Remember which stack tags the resource has had, and expect those that it lost.
+
+    CloudFormation does not copy a stack's tags to every resource, so a missing one is drift only if it was
+    there before. It is then added to the returned record's properties, where the comparison finds it.
+    """
+    present = list_live_stack_tags(record, live)
+    missing = set(snapshot.stack_tags) - present
+    removed = sorted((name, key) for name, key in missing if key in record.stack_tags)
+    snapshot = snapshot.model_copy(update={"stack_tags": tuple(sorted([*present, *removed]))})
+    if removed:
+        record = replace(record, properties=add_stack_tags(record, removed))
+    return snapshot, record
+
+
+def update_read_formats(
+    deployment: DeploymentSnapshot, changed: Sequence[Path], read: Properties, record: ResourceState
+) -> DeploymentSnapshot:
+    """Store the properties again that this release reads in another format than the snapshot has.
+
+    A reader gets a new format number when its output changes. Otherwise an upgrade would look like an edit.
+
+    Args:
+        deployment: The stored deployment.
+        changed: The paths of known changes. They keep their stored values.
+        read: The result of `read_undeclared_values`, in the stored form.
+        record: The resource's state.
+    """
+    stored = deployment.undeclared_values or {}
+    formats = get_read_formats(record)
+    retaken = {name for name, _ in formats.items() ^ deployment.read_formats.items()}
+    # "*" is the format of all properties. It does not cover other values, such as `CodeSha256`.
+    if "*" in retaken:
+        retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
+
+    new_values = {name: value for name, value in read.items() if name in retaken}
+    kept_paths = [(name,) for name in stored if name not in retaken or name in (record.cdkd_capture or ())]
+    undeclared_values = merge_values(new_values, select_paths(stored, [*changed, *kept_paths]))
+    # Restore these exactly, because the merge would adopt a field that an edit added.
+    for path in (*deployment.absorbed_paths, *changed):
+        undeclared_values = replace_value(undeclared_values, path, get_value(stored, path))
+    return deployment.model_copy(update={"undeclared_values": undeclared_values, "read_formats": formats})

@@ -1,0 +1,183 @@
+"""Which values a scan records as correct, and which of them a running deploy has not replaced yet."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import DriftPolicy, Gap, Kind, StackReport
+from driftwarden.core.model import UNKNOWN, NotComparedCause, Outcome
+from driftwarden.scan.snapshots.deploys.outdated_values import (
+    mark_outdated_values,
+    omit_outdated_values,
+    was_correct,
+)
+from driftwarden.scan.snapshots.values.correct_values import NONE_CORRECT, build_property_key, hash_unordered
+from tests.support.scan.snapshots import (
+    BY_RULE,
+    MONDAY,
+    REFERENCE,
+    ROLE,
+    SHOP,
+    TIMEOUT,
+    TUESDAY,
+    Scan,
+    build_record,
+)
+
+FIRST, SECOND = ({"Key": key, "Value": "1"} for key in "ab")
+TAGS = Difference(path=("Tags",))
+
+
+def is_correct(before: Scan, item: Difference, later: Scan | None = None) -> bool:
+    return was_correct(item, (later or before).result, before.build_snapshot().correct_values or {})
+
+
+@pytest.mark.parametrize(
+    ("scan", "expected"),
+    [
+        (Scan({TIMEOUT: 45}, {TIMEOUT: 45}), True),
+        (Scan({}, {}), True),
+        (Scan({TIMEOUT: 60}, {TIMEOUT: 45}), False),
+        (Scan({}, {TIMEOUT: 45}).report(Difference(path=(TIMEOUT,), suppression=BY_RULE)), True),
+        (Scan({}, {}).report(Difference(path=(TIMEOUT,))), False),
+        (Scan({TIMEOUT: UNKNOWN}, {TIMEOUT: 45}), False),
+        (Scan({TIMEOUT: 45}, {TIMEOUT: 45}).deny(TIMEOUT), False),
+        (Scan({TIMEOUT: 45}, {TIMEOUT: 45}).change_resource(gaps=(Gap(path=()),)), True),
+        (Scan({TIMEOUT: 45, "DelaySeconds": 1}, {TIMEOUT: 45, "DelaySeconds": 2}), True),
+    ],
+)
+def test_value_is_correct_if_it_was_compared_without_a_finding(scan: Scan, *, expected: bool) -> None:
+    assert is_correct(scan, Difference(path=(TIMEOUT,))) is expected
+
+
+def test_empty_value_is_the_same_as_none() -> None:
+    assert is_correct(Scan({}, {"Tags": []}), TAGS, Scan({}, {}))
+
+
+@pytest.mark.parametrize(
+    ("reported", "item", "expected"),
+    [
+        (
+            Difference(path=("Tags", "b"), live=SECOND, parent=TAGS),
+            Difference(path=("Tags", "a"), live=FIRST, parent=TAGS),
+            True,
+        ),
+        (
+            Difference(path=("Tags", "b"), live=SECOND, parent=TAGS),
+            Difference(path=("Tags", "b"), live=SECOND, parent=TAGS),
+            False,
+        ),
+        (TAGS, Difference(path=("Tags", "a"), live=FIRST, parent=TAGS), False),
+    ],
+)
+def test_other_elements_of_an_edited_list_are_correct(
+    reported: Difference, item: Difference, *, expected: bool
+) -> None:
+    assert is_correct(Scan({}, {"Tags": [FIRST, SECOND]}).report(reported), item) is expected
+
+
+@pytest.mark.parametrize(
+    ("record", "name"),
+    [
+        (build_record({}), "Arn"),
+        (build_record({}, "AWS::ECS::Service"), "DesiredCount"),
+        (build_record({}), "Setting"),
+    ],
+    ids=["read-only", "scaled", "secret"],
+)
+def test_some_values_are_never_recorded(record: Any, name: str) -> None:
+    scan = Scan(record, {name: "planted-one"}).report()
+    if name == "Setting":
+        scan.encoder.baseline.redactor.add_no_echo("planted-one")
+    assert scan.build_snapshot().correct_values == {build_property_key(name): NONE_CORRECT}
+
+
+def test_order_of_lists_and_maps_does_not_count() -> None:
+    assert hash_unordered({"a": [{"b": 1, "c": 2}, 3]}) == hash_unordered({"a": [3, {"c": 2, "b": 1}]})
+
+
+@pytest.mark.parametrize(("listed", "expected"), [("declared", True), ("added", False), (None, False)])
+def test_child_is_correct_if_it_was_declared(listed: Any, *, expected: bool) -> None:
+    additions = {("Rules", "a"): Mock(listed=listed)} if listed else {}
+    scan = Scan({}, {}).change(
+        children=Mock(declared={"Rules": ["declared"], "None": []}, additions=additions)
+    )
+    assert is_correct(scan, Difference(path=("Rules", "a"), kind=Kind.ADDITION)) is expected
+    assert len(scan.build_snapshot().correct_values or {}) == 1
+
+
+def test_policy_that_another_resource_attached_is_correct() -> None:
+    policy = {"PolicyName": "own", "PolicyDocument": {"Statement": [{"Action": "*"}]}}
+    siblings = [
+        build_record(policy | {"Roles": ["it"]}, "AWS::IAM::Policy", "Policy"),
+        build_record({"Roles": ["it"]}, "AWS::IAM::ManagedPolicy", "Managed"),
+    ]
+    role = build_record({}, ROLE)
+    item = Difference(path=("Policies", "own"), live=policy, parent=Difference(path=("Policies",)))
+    assert is_correct(Scan(role, {}, siblings=siblings), item, Scan(role, {"Policies": [policy]}))
+
+
+class TestRunningDeploys:
+    BEFORE = Scan(build_record({TIMEOUT: 45}, deployed_at=MONDAY), {TIMEOUT: 45}).build_snapshot()
+
+    @pytest.mark.parametrize(
+        ("declared", "fields", "stored", "is_outdated"),
+        [
+            (60, {}, BEFORE, True),
+            (60, {}, None, False),
+            (60, {}, BEFORE.model_copy(update={"deployment": None}), False),
+            (60, {}, BEFORE.model_copy(update={"correct_values": None}), False),
+            (60, {}, Scan({TIMEOUT: 50}, {TIMEOUT: 50}).build_snapshot(), False),
+            (60, {"physical_id": "new"}, BEFORE, False),
+            (60, {"resolved_at": MONDAY}, BEFORE, True),
+            (60, {"resolved_at": TUESDAY}, BEFORE, False),
+            (45, {"resolved_at": TUESDAY}, BEFORE, True),
+            (60, {"resolved_at": TUESDAY}, Scan({TIMEOUT: 45}, {TIMEOUT: 45}).build_snapshot(), True),
+        ],
+    )
+    def test_old_value_is_outdated_until_the_deploy_replaces_it(
+        self, declared: int, fields: Any, stored: Any, *, is_outdated: bool
+    ) -> None:
+        scan = Scan(build_record({TIMEOUT: declared}, **fields), {TIMEOUT: 45}).report(
+            Difference(path=(TIMEOUT,))
+        )
+        assert (
+            bool(mark_outdated_values(scan.result, stored, scan.scanner.state).resource.outdated_paths)
+            is is_outdated
+        )
+
+    def test_suppressed_value_is_not_outdated(self) -> None:
+        scan = Scan({TIMEOUT: REFERENCE}, {TIMEOUT: 45}).report(
+            Difference(path=(TIMEOUT,), suppression=BY_RULE)
+        )
+        assert not mark_outdated_values(scan.result, self.BEFORE, scan.scanner.state).resource.outdated_paths
+
+    @pytest.mark.parametrize(
+        ("others", "fields", "outcome"),
+        [
+            ([], {}, Outcome.CLEAN),
+            ([], {"cause": NotComparedCause.REFUSED}, Outcome.NOT_COMPARED),
+            ([Difference(path=("DelaySeconds",))], {}, Outcome.DRIFTED),
+            ([Difference(path=(TIMEOUT,), suppression=BY_RULE)], {}, Outcome.CLEAN),
+            ([], {"outdated_paths": (), "outcome": Outcome.SKIPPED}, Outcome.SKIPPED),
+        ],
+    )
+    def test_report_has_a_gap_in_its_place(self, others: Any, fields: Any, outcome: Outcome) -> None:
+        scan = Scan({}, {})
+        redactor = scan.scanner.resolver.redactor
+        resource = replace(scan.result.resource, **{"outdated_paths": ((TIMEOUT,),), **fields})
+        outdated = [Difference(path=path) for path in resource.outdated_paths]
+        report = StackReport(
+            ref=SHOP,
+            findings=tuple(map(scan.result.redact, (*outdated, *others))),
+            resources=(redactor.redact_resource(resource),),
+            policy=DriftPolicy(strict=True),
+        )
+        report = omit_outdated_values(report, redactor)
+        (found,) = report.resources
+        assert (found.outcome, len(found.gaps), len(report.findings)) == (outcome, len(outdated), len(others))
