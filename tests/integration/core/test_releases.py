@@ -25,7 +25,7 @@ from driftwarden.fleet.report.document import FleetReport
 from driftwarden.notifications.digest.queue import ChangeBatch
 from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import ORGANIZATION_KEY
+from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY, ORGANIZATION_KEY, UNMANAGED
 from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.move_index import StoredMoveIndex
@@ -65,19 +65,27 @@ MODELS: dict[str, type[VersionedModel]] = {
     "findings/": FindingHistory,
     "names/": ResourceIndex,
     "ownership/": _Header,
+    "ownership/123456789012/moves/": StoredMoveIndex,
     "rules/": RuleRecord,
     "running/": _StoredLease,
     "snapshots/": StackSnapshot,
     "unconfirmed/": UnconfirmedDocument,
+    UNMANAGED: Watchlist,
+    DIGEST_QUEUE: ChangeBatch,
+    DIGEST_STATE_KEY: DigestState,
     INVENTORY: StackInventory,
     FLEET_REPORT: FleetReport,
     ALERT_STATE: AlertState,
     ORGANIZATION_KEY: OrganizationAccounts,
 }
-"""By key prefix."""
+"""By key prefix. The longest one that matches applies."""
 
-UNRELEASED: tuple[type[VersionedModel], ...] = (Watchlist, ChangeBatch, DigestState, StoredMoveIndex)
+UNRELEASED: tuple[type[VersionedModel], ...] = ()
 """No release has written these yet. Move them to `MODELS` when you record the objects of the next one."""
+
+
+def find_prefix(key: str) -> str:
+    return max(filter(key.startswith, MODELS), key=len, default="")
 
 
 def check_compatibility(model: type[VersionedModel], content: dict[str, Any]) -> None:
@@ -95,12 +103,6 @@ def test_every_stored_object_is_listed() -> None:
     )
     listed = {base.__name__ for model in (*MODELS.values(), *UNRELEASED) for base in model.__mro__}
     assert set(declared) - listed == set()
-
-
-@pytest.mark.parametrize("model", UNRELEASED)
-def test_unreleased_object_is_read_unless_its_version_is_newer(model: type[VersionedModel]) -> None:
-    required: dict[str, Any] = {name: [] for name, field in model.model_fields.items() if field.is_required()}
-    check_compatibility(model, json.loads(model.model_validate(required).to_json_bytes()))
 
 
 @pytest.mark.parametrize(("key", "step"), [(INVENTORY, "discover"), (FLEET_REPORT, "summarize")])
@@ -189,7 +191,7 @@ def test_object_is_read_unless_its_version_is_newer(release: str, prefix: str) -
         body.partition(b"\n")[0] if key.endswith(".jsonl") else body
         for scenario in (DIRECTORY / release).iterdir()
         for key, body in load_objects(release, scenario.name).items()
-        if key.startswith(prefix)
+        if find_prefix(key) == prefix
     ]
     assert bodies or release != __version__, "record this release's objects, as releasing.md describes"
     for content in map(json.loads, bodies):

@@ -2,15 +2,21 @@
 
 import json
 import re
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
 
+from driftwarden.aws.clients import get_default_clients
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.notifications.digest.queue import queue_changes
+from driftwarden.reports.storage.keys import build_watchlist_key
+from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.acceptances import AcceptanceDocument
 from driftwarden.version import __version__
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.acceptances import drift
+from tests.support.memory.unmanaged import PLACEHOLDER, CreationFleet
 from tests.support.memory.watched_stack import (
     HISTORY,
     IGNORE_GROUP,
@@ -22,7 +28,7 @@ from tests.support.memory.watched_stack import (
     WatchedStack,
     add_other_stack,
 )
-from tests.support.notifications.digests import run_digest
+from tests.support.notifications.digests import build_change, run_digest
 from tests.support.stored_objects import (
     RELEASES,
     UNKNOWN_FIELD,
@@ -32,6 +38,7 @@ from tests.support.stored_objects import (
 )
 
 SOURCES = [WatchedStack, WatchedCloudFormationStack]
+SINCE_0_7_0 = sorted({*RELEASES, __version__} - {"0.6.0"})
 EDITS = {"Queue": 90, "Ssh": 1, "Admin": 1, "Cost": 1, "Function": 2}
 OLD_FINDING = {"logicalId": "Group", "state": "persisting", "alerted": {"level": "critical", "digest": "2f"}}
 RULES = "rules/state/cdkd%2F_driftwarden%2Fignore.toml.json"
@@ -198,6 +205,36 @@ def test_upgrade_keeps_findings_their_ages_and_acceptances(
     assert [f["suppression"]["reason"] for f in findings if "suppression" in f] == ["incident 42"] * len(
         ACCEPTED
     )
+
+
+@pytest.mark.parametrize("release", SINCE_0_7_0)
+def test_change_that_any_release_queued_is_in_the_next_digest(stack: WatchedStack, release: str) -> None:
+    bucket = ReportBucket(get_default_clients(), "reports")
+    queue_changes(bucket, [build_change(1)])
+    run_digest(stack, datetime(2026, 3, 2, tzinfo=UTC))
+    queue_changes(bucket, [build_change(2)])
+    keys = [key for key in stack.objects if key.startswith("digest/")]
+    record_objects("digest", {key: stack.objects.pop(key) for key in keys})
+    stack.objects |= load_objects(release, "digest")
+
+    assert run_digest(stack, datetime(2026, 3, 2, tzinfo=UTC)) == []
+    (digest,) = run_digest(stack, datetime(2026, 3, 3, tzinfo=UTC))
+    assert "the delay is 2" in digest["text"]
+
+
+@pytest.mark.parametrize("release", SINCE_0_7_0)
+def test_unmanaged_resource_of_any_release_stays_watched(
+    release: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fleet = CreationFleet(monkeypatch)
+    fleet.create_admin_user("backup")
+    fleet.run_hours()
+    key = build_watchlist_key(PLACEHOLDER)
+    record_objects("unmanaged", {key: fleet.account.objects[key]})
+    fleet.account.objects[key] = load_objects(release, "unmanaged")[key]
+
+    assert fleet.run(hours=24) == []
+    assert fleet.levels == {"User-backup": "critical"}
 
 
 def test_scan_after_ignoring_is_quiet(stack: WatchedStack) -> None:
