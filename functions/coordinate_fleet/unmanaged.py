@@ -161,8 +161,9 @@ class PlaceholderPlanner:
         search = self._searches.get(stack, first)
         update: dict[str, object] = {
             "retained": [*search.retained, *self._retained.get(stack, ())],
-            "gap": "",
         }
+        if stack in self._marks or stack.account not in self._unlisted_accounts:
+            update["gap"] = ""  # Otherwise this run cannot tell, and a later one would announce it again.
         marks = self._marks.get(stack)
         if marks and marks.covered and not marks.problem:
             covered_since, update["searched_until"] = marks.covered

@@ -227,6 +227,17 @@ def test_failure_is_retried_and_named_after_a_day(fleet: CreationFleet, fault: s
     assert "unreported" not in run_status()
 
 
+def test_gap_is_not_announced_again_after_lost_watch(fleet: CreationFleet) -> None:
+    fleet.account.fault = "LookupEvents"
+    fleet.wait(24)
+    alerts = fleet.run_hours(1)
+    fleet.account.api.errors["ListStacks"] = "AccessDenied"
+    alerts += fleet.run_hours(1)
+    fleet.account.api.errors.clear()
+    alerts += fleet.run_hours(1)
+    assert [alert["kind"] for alert in alerts].count("notice") == 1
+
+
 def test_creation_while_the_stacks_cannot_be_listed_is_found_later(fleet: CreationFleet) -> None:
     fleet.account.api.errors["ListStacks"] = "AccessDenied"
     fleet.create_admin_user("backup")

@@ -73,8 +73,8 @@ def test_few_windows_contain_every_write_and_keep_a_recent_gap() -> None:
 
     # A write on each of 30 days, and then one every minute, except between 300 and 60 minutes ago.
     times = [ago(minutes) for minutes in (*range(61), *range(300, 400), *range(1440, 44_000, 1440))]
-    records = [{"eventSource": SQS, "eventTime": at} for at in times]
-    history: Any = SimpleNamespace(iter_writes=lambda *_: records)
+    records = [{"eventSource": SQS, "eventName": "SetQueueAttributes", "eventTime": at} for at in times]
+    history: Any = SimpleNamespace(iter_records=lambda *_: records)
     previous = RegionMarks(account="1", region="us-east-1", read_until=ago(45_000))
     marks = read_marks(history, "1", "us-east-1", previous)
     idle = marks.list_idle_windows(SQS, skips_latest=False)
