@@ -27,6 +27,7 @@ def test_month_without_drift_is_quiet_and_harmful_edits_still_alert(monkeypatch:
         messages += [*fleet.run(12, is_scheduled=True), *fleet.run(12, is_scheduled=True)]
     assert [message["grouping"] for message in messages] == ["inventory"]
     assert not any(digest["updates"] for digest in run_digest(estate))
+    fleet.receive_alerts()
 
     ssh = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
     estate.get("Network", "Group")["SecurityGroupIngress"].append(ssh)
