@@ -35,13 +35,14 @@ class RescanRequest:
     """The pending writes to one stack, and the number of times that its scan was postponed."""
 
     index: ResourceIndex
-    writes: dict[tuple[str, bool, str], ResourceWrite] = field(default_factory=dict)
+    writes: dict[tuple[object, ...], ResourceWrite] = field(default_factory=dict)
     postponed: int = 0
 
     def add(self, write: ResourceWrite) -> None:
-        """Keep the latest write of each principal to each resource."""
-        person = write.event.person if write.event else ""
-        key = (write.logical_id, write.deployer, person)
+        """Keep each identity's latest call of each operation, because each can explain another property."""
+        key: tuple[object, ...] = (write.logical_id, write.deployer)
+        if event := write.event:
+            key += (event.identity, event.person, event.name)
         if key not in self.writes or write.at >= self.writes[key].at:
             self.writes[key] = write
 

@@ -63,6 +63,12 @@ def test_burst_is_merged_into_one_scan(changes: ChangeEventHarness) -> None:
     ]
 
 
+def test_batch_keeps_each_operation_of_a_writer(changes: ChangeEventHarness) -> None:
+    names = ["SetQueueAttributes", "TagQueue"]
+    changes.send(*(make_write_event(eventName=name) for name in names))
+    assert [write["event"]["name"] for write in changes.get_scanned_writes()] == names
+
+
 def test_batch_keeps_each_writer_within_the_payload_limit(changes: ChangeEventHarness) -> None:
     users = [f"{number:064}" for number in range(2 * MAX_WRITES_PER_SCAN)]
     changes.send(*(make_write_event(userIdentity={"userName": user}) for user in users))
