@@ -503,6 +503,9 @@ class TestIgnoreCommand:
         assert "Removed rule" in shop.run()
         assert command[1] in shop.read_digest()
 
+    def test_explain_offers_the_role_too(self, command: list[str]) -> None:
+        assert find_command(run("explain", command[1]).out, "ignore")[:4] == command[:4]
+
     def test_preview_of_accept_names_the_author(self, command: list[str]) -> None:
         assert (
             "Author: role Release (confirmed)" in run("accept", command[1], "--reason", "fine", "--yes").out

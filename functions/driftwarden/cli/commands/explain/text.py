@@ -18,6 +18,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.reports.display import format_resource, sort_findings, sort_suppressed
 from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.rule_text import format_ignore_rule
@@ -209,7 +210,7 @@ def _iter_next_steps(
     details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
 ) -> Iterator[NextStep]:
     """Yield the ways to resolve the findings, and then the advice for a clean or uncompared resource."""
-    yield from commands.iter_remediation_steps(findings)
+    yield from commands.iter_remediation_steps([_add_status(details, finding) for finding in findings])
     yield from _offer_keep(details, commands, findings)
     if findings and not commands.ref.is_placeholder:
         yield NextStep("Deploying the same template does not undo a change", is_secondary=True)
@@ -223,6 +224,15 @@ def _iter_next_steps(
             yield NextStep("This resource type is not supported. Check it in the AWS console")
         if resource.outcome is Outcome.CLEAN and not findings:
             yield NextStep(_explain_clean_result(details))
+
+
+def _add_status(details: ResourceDetails, finding: Finding) -> Finding:
+    """Add the author that the scanner found for this value, so that `ignore` is offered for its role."""
+    for tracked in details.tracked:
+        is_same = (tracked.path, tracked.digest) == (format_path(finding.path), identify_value(finding))
+        if tracked.is_open and is_same:
+            return replace(finding, status=tracked.status)
+    return finding
 
 
 def _offer_keep(
