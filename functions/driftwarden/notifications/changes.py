@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import shift_timestamp
@@ -16,6 +18,7 @@ from driftwarden.findings.tracking.revisions import MAX_DEFERRAL
 from driftwarden.notifications.digest.queue import ChangeAction
 
 UNKNOWN_AUTHOR: Final = "unknown"
+_NEVER_SENT: Final = SentAlert(revision=0, at="")
 _SUPPRESSING_ACTIONS: Final[dict[str, ChangeAction]] = {
     FindingState.ACCEPTED: "accepted",
     FindingState.IGNORED: "ignored",
@@ -109,8 +112,7 @@ class ChangeReader:
         self._history = history
         self._finding = finding
         self._revisions = finding.revisions
-        self._never_sent = SentAlert(revision=0, at=finding.timeline.first_seen)
-        self._last_alert = sent or self._never_sent
+        self._last_alert = sent or _NEVER_SENT
         self._now = now
         self._unsent = [edit for edit in self._revisions.edits if edit.revision > self._last_alert.revision]
 
@@ -137,12 +139,13 @@ class ChangeReader:
                 open_level = change.level
             items.append(replace(change, open_level=open_level))
 
-        on_topic = self._history.sent.alerts.get(self._revisions.id, self._never_sent)
-        return replace(
+        on_topic = self._history.sent.alerts.get(self._revisions.id, _NEVER_SENT)
+        changes = replace(
             self._collect(*items),
             is_complete=len(items) == self._revisions.number - self._last_alert.revision,
             can_defer=on_topic.revision == self._last_alert.revision,
         )
+        return _share(changes)
 
     def read_until_deletion(self) -> FindingChanges:
         """Return an open finding's unsent changes, and the deletion of its stack, which has no revision."""
@@ -202,7 +205,7 @@ class ChangeReader:
             finding_id=self._history.get_id(finding),
             logical_id=finding.logical_id,
             resource_type=finding.type,
-            path=finding.path,
+            path=sys.intern(finding.path),
             items=items,
             last_alert=self._last_alert,
         )
@@ -217,7 +220,7 @@ class ChangeReader:
             action=_get_action(edit),
             level=edit.level,
             seen_at=edit.seen_at,
-            summary=self._summarize(edit),
+            summary=sys.intern(self._summarize(edit)),
             identities=_list_identities(edit),
             overwritten=_list_overwritten(edit),
             names=_list_names(edit),
@@ -247,6 +250,12 @@ class ChangeReader:
         if edit.revision == self._revisions.number and finding.end_reason:
             return finding.end_reason
         return _END_REASONS.get(edit.end or FindingState.RESOLVED, edit.end)
+
+
+@lru_cache(maxsize=1024)
+def _share(changes: FindingChanges) -> FindingChanges:
+    """Return one object for the topic and chat, because a fleet can have 100,000 updates for each."""
+    return changes
 
 
 def _get_action(edit: Edit) -> ChangeAction:

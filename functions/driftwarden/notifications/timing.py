@@ -76,6 +76,8 @@ class TimingRule:
         if update.changes is None or self._situation.is_in_inventory(update):
             return update
         pending = [change.revision for change in update.changes.items if change.is_pending]
+        if not pending:
+            return update
         record = update.alert_record
         record = replace(record, pending_revisions=(*record.pending_revisions, *pending))
         return replace(update, alert_record=record)
