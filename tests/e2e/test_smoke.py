@@ -132,7 +132,7 @@ def test_complete_run_follows_an_edit_and_leaves_only_a_report(
     assert {n: row.partition(":")[0] for n, row in rows.items()} == dict.fromkeys(
         rows, "not checked"
     ) | expected
-    assert re.search(r"deploy \(holds\).*8 functions started.*delete \(holds\)", rows[1])
+    assert re.search(r"deploy \(holds\).*9 functions started.*delete \(holds\)", rows[1])
     assert "read 3 stacks, and 3 scans succeeded" in rows[2], "The stack Shop is not watched"
     assert re.search("has a line.*arrived", rows[3])
     assert "KmsMasterKeyId: modified" in rows[5]
