@@ -202,6 +202,9 @@ class AuthorFinder:
             effects += [(record, Effect.INDIRECT) for record in registrations]
             is_complete = is_complete and has_registration
 
+        # A possible write is rated again, because a record that shows the value rules it out.
+        possible = [record for record, effect in effects if effect is Effect.POSSIBLE]
+        known = [writer for writer in known if not any(_is_record_of(writer, record) for record in possible)]
         writes = _list_unlogged_writes(known, records, query)
         for record, effect in effects:
             # The stack's own deploy is no writer, unless it wrote exactly this value.

@@ -156,6 +156,7 @@ def continue_from(trail: FakeCloudTrail, author: Author | None, **fields: Any) -
 
 
 RELEASE = set_timeout(120)
+BYSTANDER = sign(build_record("sqs", "StartMessageMoveTask", {"queueUrl": URL}), "Cleaner", "10:59")
 CONFIRMED = Author(state=AuthorState.CONFIRMED, role="Release")
 
 
@@ -215,6 +216,12 @@ def test_stored_finding_without_an_author_is_looked_up_for_its_own_time(suppress
             [],
             ["Release", "Admin"],
             False,
+        ),
+        "bystander that a late record rules out": (
+            [BYSTANDER],
+            [BYSTANDER, RELEASE],
+            ["Release"],
+            True,
         ),
         "other record of that second": (
             [set_timeout("***")],
