@@ -82,6 +82,10 @@ class Shop:
         self.account.get("Web", "Service")["TaskDefinition"] = build_task_definition("web", revision)
         self.log(build_service_update("web", taskDefinition=f"web:{revision}"), role, late)
 
+    def register(self, revision: int, role: str = "Release", late: int = 0) -> None:
+        response = {"taskDefinition": {"taskDefinitionArn": build_task_definition("web", revision)}}
+        self.log(build_record("ecs", "RegisterTaskDefinition", {"family": "web"}, response), role, late)
+
     def scale(self, count: int, role: str = "Scheduler", late: int = 0) -> None:
         self.account.get("Web", "Service")["DesiredCount"] = count
         self.log(build_service_update("web", desiredCount=count), role, late)
@@ -167,6 +171,24 @@ class TestKnownTool:
         shop.release(67)
         assert "Earlier writer: role Intruder" in " ".join(shop.run().split())
         assert "earlier writer: role Intruder" in " ".join(run("status").out.split())
+
+    @pytest.mark.parametrize("late", [0, 15])
+    def test_release_that_copies_a_revision_from_before_the_last_scan_alerts(
+        self, shop: Shop, late: int
+    ) -> None:
+        shop.register(4, "Intruder")
+        shop.fleet.wait(10 / 60)
+        assert shop.scan() == ""
+        shop.register(5, late=late)
+        shop.release(5, late=late)
+        assert "Earlier writer: role Intruder" in " ".join((shop.scan() + shop.run()).split())
+
+    def test_release_after_its_own_skipped_revision_is_quiet(self, shop: Shop) -> None:
+        shop.register(4)
+        shop.scan(10)
+        shop.register(5)
+        shop.release(5)
+        assert shop.run() + shop.run() == ""
 
     def test_late_record_behind_a_replaced_release_alerts(self, shop: Shop) -> None:
         shop.release(66, "Intruder", late=15)

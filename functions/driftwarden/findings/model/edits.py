@@ -33,6 +33,8 @@ class AuthorQuery:
         added: Hashes of the terms that the expected value lacks (see `queries.py`).
         removed: If no term was added, hashes of those that only the expected value has.
         is_policy: The terms are those of policy statements.
+        skipped_after: For a revision that does not follow the one that it replaced: when that one was
+            released. A revision that was registered since then may have been copied.
     """
 
     after: Timestamp | Literal[""] = ""
@@ -44,6 +46,7 @@ class AuthorQuery:
     added: tuple[str, ...] = ()
     removed: tuple[str, ...] = ()
     is_policy: bool = False
+    skipped_after: Timestamp | Literal[""] = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -23,7 +23,7 @@ from driftwarden.core.property_paths import get_value
 from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState, Writer
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.value_hashes import identify_value
+from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value
 from driftwarden.scan.cloudtrail.attribution.confirmation import (
     CERTAINTY_BY_EFFECT,
     PropertyWrite,
@@ -36,7 +36,11 @@ from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect,
 from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, get_resource_names, parse_write_event
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, is_invoked_by
 from driftwarden.scan.cloudtrail.attribution.queries import build_query
-from driftwarden.scan.cloudtrail.attribution.registrations import Revision, find_revision
+from driftwarden.scan.cloudtrail.attribution.registrations import (
+    Revision,
+    find_revision,
+    get_preceding_revision,
+)
 from driftwarden.scan.cloudtrail.attribution.written_values import get_declaration_or_empty
 from driftwarden.scan.cloudtrail.event_history import (
     EVENT_RETENTION,
@@ -83,6 +87,7 @@ class AuthorFinder:
         tracked = self._tracked.get((finding.logical_id, format_path(finding.path)))
         if tracked is None or not _has_same_value(tracked, finding):
             query = _describe(finding, self.history.get_read_time(finding.logical_id), self.now)
+            query = replace(query, skipped_after=self._find_release_before_gap(finding, tracked))
             known = [*self._list_callers(subject, query), *self._list_late_writers(subject, tracked)]
             return self._look_up(subject, query, known, self.now)
 
@@ -95,7 +100,8 @@ class AuthorFinder:
             return self._look_up(subject, query, self._list_callers(subject, query), seen_at)
         if author.query:
             # An earlier release described the value in less detail.
-            author = replace(author, query=_describe(finding, author.query.after, author.query.seen_at))
+            query = _describe(finding, author.query.after, author.query.seen_at)
+            author = replace(author, query=replace(query, skipped_after=author.query.skipped_after))
         return self.refresh(finding.logical_id, finding.path, author, self.now)
 
     def find_new(self, logical_id: str, path: Path, value: Any) -> Author:
@@ -129,6 +135,18 @@ class AuthorFinder:
         if author.confirmed_role and all(_is_role(writer, author.role) for writer in found.identities):
             return replace(author, query=found.query)
         return found
+
+    def _find_release_before_gap(self, finding: Finding, previous: TrackedFinding | None) -> str:
+        """Return the `AuthorQuery.skipped_after` of a new value, as when `web:8` replaces `web:6`."""
+        preceding = get_preceding_revision(finding.live)
+        if not preceding or preceding == finding.expected:
+            return ""
+        if previous is None:
+            return _get_deployment_time(self.state)
+        release = previous.attribution.who
+        if release is None or previous.digest == hash_shown_value(preceding):
+            return ""
+        return max(release.time, _get_deployment_time(self.state))
 
     def _list_callers(self, subject: _Subject, query: AuthorQuery) -> list[Writer]:
         """Return the callers in the change events, which can arrive minutes before their records."""
@@ -225,8 +243,7 @@ class AuthorFinder:
         self, resource: ResourceState, revision: Revision, records: Sequence[Record], query: AuthorQuery
     ) -> tuple[list[Record], bool]:
         """Return the records that may have chosen the content of a revision, and whether none is missing."""
-        recent = [record for record in records if get_field(record, "eventTime") > query.after]
-        registrations = revision.list_earlier_registrations(recent)
+        registrations = revision.list_earlier_registrations(self._list_unreleased(resource, records, query))
         own = revision.find_registration(records)
         is_complete = True
         if own is None and revision.is_implicit:
@@ -242,6 +259,22 @@ class AuthorFinder:
         if own is None:
             return registrations, is_complete
         return [own, *registrations], True
+
+    def _list_unreleased(
+        self, resource: ResourceState, records: Sequence[Record], query: AuthorQuery
+    ) -> list[Record]:
+        """Return the records that can have registered a revision which no scan has shown."""
+        start = query.after
+        if query.skipped_after and query.skipped_after < start:
+            start = query.skipped_after
+            # A skipped revision is common, so an unfinished search does not put the author in doubt.
+            records, _ = self.events.list_writes(
+                resource.resource_type,
+                self.state.ref.region,
+                (start, shift_timestamp(query.seen_at)),
+                max_pages=_LONG_SEARCH_PAGES,
+            )
+        return [record for record in records if get_field(record, "eventTime") > start]
 
     def _is_deploy(self, record: Record, resource: ResourceState, path: Path) -> bool:
         """Return whether a write is part of the stack's last deploy, or of one before it."""

@@ -65,6 +65,14 @@ def find_revision(record: Record, declaration: ResourceType, path: Path) -> Revi
     return None
 
 
+def get_preceding_revision(value: object) -> str:
+    """Return `web:6` for `web:7`, also in an ARN. The result is "" for a first revision or another value."""
+    _, number = _parse_revision(str(value))
+    if number <= 1:
+        return ""
+    return f"{str(value).rpartition(':')[0]}:{number - 1}"
+
+
 def _parse_revision(name: str) -> tuple[str, int]:
     """Return the family and the number of a revision, or `("", 0)`."""
     if match := _REVISION.fullmatch(name):

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.core.model import ResourceState, SourceKind, StackRef
 from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState, Writer
 from driftwarden.findings.model.parts import Attribution
-from driftwarden.findings.model.value_hashes import identify_value
+from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
 from tests.support.scan.cloudtrail_records import (
     Record,
@@ -156,7 +156,7 @@ def continue_from(trail: FakeCloudTrail, author: Author | None, **fields: Any) -
 
 
 RELEASE = set_timeout(120)
-BYSTANDER = sign(build_record("sqs", "StartMessageMoveTask", {"queueUrl": URL}), "Cleaner", "10:59")
+BYSTANDER = sign(build_record("sqs", "AddPermission", {"queueUrl": URL}), "Cleaner", "10:59")
 CONFIRMED = Author(state=AuthorState.CONFIRMED, role="Release")
 
 
@@ -262,6 +262,31 @@ def test_late_writer_of_a_replaced_value_is_named(
     trail = FakeCloudTrail(*first, *late, set_timeout(130, time="12:10"))
     live: Any = 130
     assert list_roles(continue_from(trail, author).find(replace(TIMEOUT, live=live))) == roles
+
+
+@table(
+    "replaced, registered_at, roles",
+    {
+        "skipped revision": (5, "11:40", ["Release", "Admin"]),
+        "revision that was live": (6, "11:40", ["Release"]),
+        "revision from before the last release": (5, "11:20", ["Release"]),
+    },
+)
+def test_revision_from_before_the_last_scan(replaced: int, registered_at: str, roles: list[str]) -> None:
+    finding = replace(TIMEOUT, logical_id="Web", path=("TaskDefinition",))
+    live: Any = FAMILY + "web:7"
+    update = sign(build_service_update("web", taskDefinition=live), "Release", "12:10")
+    trail = FakeCloudTrail(update, register("web:6", "Admin", registered_at))
+    writer = Writer(person="job", event="UpdateService", time="2026-03-01T11:30:00Z")
+    previous = Mock(
+        logical_id="Web",
+        path="TaskDefinition",
+        digest=hash_shown_value(f"{FAMILY}web:{replaced}"),
+        attribution=Attribution(author=Author(state=AuthorState.UNCONFIRMED, identities=(writer,))),
+    )
+    history = Mock(suppressed=[], open_findings=[previous], get_read_time=lambda _: NOW)
+    finder = trail.create_finder(SERVICE, history=history, now=LATER)
+    assert list_roles(finder.find(replace(finding, live=live))) == roles
 
 
 def test_replaced_value_without_an_author_adds_no_writer() -> None:
