@@ -18,7 +18,7 @@ from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingState
 from driftwarden.notifications.alert.classification import get_severity
 from driftwarden.notifications.alert.entries import EntryBuilder, get_entry_update
 from driftwarden.notifications.alert.message import Headline
@@ -113,7 +113,7 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
         finding = entries.describe(first)
         if not finding.names_resource:
             return Headline(finding.reason)
-        return Headline(f"{_format_name(finding)} {finding.state}")
+        return Headline(f"{_format_name(finding)} {_get_word(outline, first)}")
     return Headline(", ".join(f"{count:,} {word}" for word, count in counts.items()) or "not fully checked")
 
 
@@ -157,9 +157,12 @@ def _count_words(outline: Outline) -> Counter[str]:
 def _get_word(outline: Outline, update: Update) -> str:
     if word := _WORDS.get(get_entry_update(outline, update)):
         return word
-    if finding := outline.loader.load_finding(update):
-        return finding.state.value
-    return "to review"
+    finding = outline.loader.load_finding(update)
+    if finding is None:
+        return "to review"
+    if finding.state is FindingState.RESOLVED and not update.cause.is_over:
+        return "undone"  # Someone removed a value that a `by` rule hid, which is not good news.
+    return finding.state.value
 
 
 def _count_worse_findings(scan: StackScan, severity: SeverityLevel | None) -> str:
