@@ -33,10 +33,12 @@ from tests.support.scan.cloudtrail_records import (
     build_role_session,
     build_service_update,
 )
+from tests.support.tables import table
 
 RULE = b'[[ignore]]\ntype = "*"\npath = "*"\nby = "Release"\nreason = "pipeline"\n'
 API = StackId(ACCOUNT, "us-east-1", "Api", SourceKind.CLOUDFORMATION)
 NEVER = 10**6
+DEPLOY = "cloudformation.amazonaws.com"
 
 
 class Shop:
@@ -389,7 +391,7 @@ class TestWithRule:
     def test_another_roles_undo_of_the_hidden_value_alerts_once(self, shop: Shop, late: int) -> None:
         shop.scale(2, "Intruder", late)
         text = shop.scan() + shop.run(30)
-        assert text.startswith("MEDIUM [ended]")
+        assert text.startswith("MEDIUM [ended] Web us-east-1: Service undone")
         assert "role Intruder" in text
         assert shop.scan(60) == ""
 
@@ -397,6 +399,39 @@ class TestWithRule:
     def test_its_own_undo_stays_hidden(self, shop: Shop, late: int) -> None:
         shop.scale(2, "Release", late)
         assert shop.scan() + shop.run(30) + shop.read_digest() == ""
+
+    @pytest.mark.parametrize("late", [0, 15])
+    @table(
+        "identity, agent, is_sent",
+        {
+            "intruder": (build_role_session("Intruder", ACCOUNT), "aws-cli/2.31", True),
+            "intruder with CloudFormation's agent": (build_role_session("Intruder", ACCOUNT), DEPLOY, True),
+            "CloudFormation": (
+                build_role_session("Intruder", ACCOUNT) | {"invokedBy": DEPLOY},
+                DEPLOY,
+                False,
+            ),
+            "the rule's role": (build_role_session("Release", ACCOUNT), "aws-cli/2.31", False),
+        },
+    )
+    def test_edit_that_is_undone_during_a_deploy(
+        self, shop: Shop, identity: Record, agent: str, is_sent: bool, late: int
+    ) -> None:
+        for _ in range(2):
+            stack = shop.account.api.stacks["Api"]
+            stack.set_status("UPDATE_IN_PROGRESS")
+            variables = shop.account.get("Api", "Function")["Environment"]["Variables"]
+            variables["GIT_SHA"] = "1"
+            record = build_function_update("api")
+            shop.log(record, "", late)
+            record |= {"userIdentity": identity, "userAgent": agent}
+            shop.fleet.scan("Api", scheduledTime="2026-01-01T00:00:00Z")
+            variables["GIT_SHA"] = "0"
+            shop.fleet.wait(10 / 60)
+            stack.set_status("UPDATE_COMPLETE")
+            text = shop.scan() + shop.scan(60)
+            assert (bool(text), "Intruder" in text) == (is_sent, is_sent)
+        assert shop.scan(60) + shop.read_digest() == ""
 
     def test_deploy_over_the_hidden_value_stays_hidden(self, shop: Shop) -> None:
         kind, physical_id, declared = build_service("web")

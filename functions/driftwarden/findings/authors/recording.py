@@ -12,15 +12,15 @@ from typing import Any, Final, Protocol
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import Path, SeverityLevel
+from driftwarden.core.model import Path, SeverityLevel, SourceKind
 from driftwarden.findings.authors.waiting import can_wait_for_author, is_record_late
-from driftwarden.findings.model.edits import Author, AuthorState, Edit
+from driftwarden.findings.model.edits import CLOUDFORMATION_TOOL, Author, AuthorState, Edit
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.tracking.evidence import ScanEvidence
-from driftwarden.findings.tracking.revisions import add_value
+from driftwarden.findings.tracking.revisions import add_end, add_value
 
 MAX_EDITS: Final = 10
 _LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="the setting `attribution` is off")
@@ -72,6 +72,8 @@ class _AuthorTracker:
         """Return an open or closed finding with its author and edits."""
         if finding.is_open:
             finding = self.update_author(finding)
+        else:
+            finding = self._confirm_edit_during_deploy(finding)
         edits = [self._refresh_edit(finding, edit) for edit in finding.revisions.edits]
         edits = [replace(edit, summary=self._find_past_summary(finding, edit)) for edit in edits]
         is_recorded = finding.revisions.find_edit(finding.revisions.number) is not None
@@ -97,6 +99,39 @@ class _AuthorTracker:
         if known.who and author.who and known.who.summary != author.who.summary:
             corrections += 1
         return replace(finding, attribution=replace(known, author=author, author_corrections=corrections))
+
+    def _confirm_edit_during_deploy(self, finding: TrackedFinding) -> TrackedFinding:
+        """Add revisions for a value that came and went during a deploy, if it broke a `by` rule.
+
+        Any other such value may have been a step of the deploy. cdkd deploys with ordinary requests, so only
+        CloudFormation's steps can be told from an edit.
+        """
+        author = finding.attribution.author
+        roles = finding.assessment.rule_roles
+        is_cdkd = self._document.ref.source is SourceKind.CDKD
+        if self._event_history is None or author is None or is_cdkd or not roles:
+            return finding
+        if not _was_undone_without_revision(finding):
+            return finding
+
+        seen_at = finding.timeline.last_seen
+        author = self._event_history.refresh(finding.logical_id, parse_path(finding.path), author, seen_at)
+        finding = replace(finding, attribution=replace(finding.attribution, author=author))
+        others = [writer for writer in author.writers if not (writer.is_tool and writer.role in roles)]
+        if all(writer.tool == CLOUDFORMATION_TOOL for writer in others):
+            return finding
+
+        finding = add_value(finding, finding)
+        revisions = finding.revisions
+        edit = Edit(
+            revision=revisions.number,
+            digest=finding.digest,
+            level=finding.level,
+            seen_at=seen_at,
+            author=author,
+            rule_roles=roles,
+        )
+        return add_end(replace(finding, revisions=replace(revisions, edits=(*revisions.edits, edit))))
 
     def _has_late_writer(self, finding: TrackedFinding, author: Author) -> bool:
         """Return whether a late record has withdrawn a confirmation, or added to a digest's author."""
@@ -216,6 +251,16 @@ def _has_value_of_last_revision(finding: TrackedFinding) -> bool:
     """Return whether a finding is open with the value of its last revision, rather than a deploy's step."""
     current = finding.revisions.current
     return finding.is_open and current is not None and current.digest == finding.digest
+
+
+def _was_undone_without_revision(finding: TrackedFinding) -> bool:
+    """Return whether drift that was seen only during a deploy ended before it got a revision."""
+    if not (finding.evidence.is_provisional and finding.assessment.is_drift):
+        return False
+    if finding.state not in (FindingState.RESOLVED, FindingState.OVERWRITTEN):
+        return False
+    edits = [edit for edit in finding.revisions.edits if edit.seen_at >= finding.timeline.first_seen]
+    return all(edit.digest != finding.digest for edit in edits)
 
 
 def _may_have_been_quiet(finding: TrackedFinding) -> bool:

@@ -2,12 +2,15 @@
 
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from typing import Annotated, Literal
+from typing import Annotated, Final, Literal
 
 from driftwarden.core.finding_status import Certainty, ChangeActor, append_earlier_writers
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.records import Record
+
+CLOUDFORMATION_TOOL: Final = "CloudFormation"
+"""The `Writer.tool` of a request that CloudFormation made for its caller."""
 
 
 class AuthorState(StrEnum):

@@ -15,8 +15,8 @@ from pydantic.alias_generators import to_camel
 
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.roles import IDENTITY_CENTER_PREFIX, parse_role, shorten_role
-from driftwarden.findings.model.edits import Writer
-from driftwarden.scan.cloudtrail.attribution.operations import get_field
+from driftwarden.findings.model.edits import CLOUDFORMATION_TOOL, Writer
+from driftwarden.scan.cloudtrail.attribution.operations import get_field, is_invoked_by
 from driftwarden.scan.cloudtrail.event_sources import CLOUD_CONTROL, get_event_source, list_written_sources
 
 _USER_AGENT_TOOLS: Final = (
@@ -24,7 +24,6 @@ _USER_AGENT_TOOLS: Final = (
     ("AWS Internal", "console"),
     ("signin.amazonaws.com", "console"),
     ("Mozilla/", "console"),
-    ("cloudformation.amazonaws.com", "CloudFormation"),
     ("aws-cli/", "AWS CLI"),
     ("Terraform", "Terraform"),
     ("OpenTofu", "OpenTofu"),
@@ -252,6 +251,9 @@ def _find_tool_role(record: Mapping[str, Any]) -> str:
 
 
 def _detect_tool(record: Mapping[str, Any]) -> str:
+    # A caller can choose its user agent, but not `invokedBy`.
+    if is_invoked_by(record, "cloudformation"):
+        return CLOUDFORMATION_TOOL
     if str(record.get("sessionCredentialFromConsole")).lower() == "true":
         return "console"
     agent = get_field(record, "userAgent")
