@@ -31,6 +31,7 @@ from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.state.acceptances import hash_scope
+from driftwarden.unmanaged.attachments import AttachmentRater
 from driftwarden.unmanaged.creations import CREATED_TYPES
 from driftwarden.unmanaged.watchlist import REVISION, UnmanagedResource
 
@@ -70,7 +71,7 @@ def select_differences(
     """Return the results with only the differences that become findings."""
     rater = DifferenceRater(scanner)
     selected = []
-    for result in results:
+    for result in map(AttachmentRater(scanner, rater).rate, results):
         record = scanner.state.records[result.record.logical_id]
         differences = []
         for item in _list_differences(resources[record.logical_id], result, rater):

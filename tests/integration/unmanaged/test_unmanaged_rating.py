@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
 from functools import partial
 from typing import Any
 
@@ -12,21 +13,24 @@ from botocore.client import BaseClient
 from moto import mock_aws
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.findings import StackReport
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_stacks
-from driftwarden.unmanaged.rating import build_state, select_differences
+from driftwarden.unmanaged.rating import build_state, select_differences, was_read
 from driftwarden.unmanaged.watchlist import WATCHED_TYPES, UnmanagedResource
 from tests.support.cli.runner import use_fake_credentials
-from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.tool_estate import REGION, build_policy
 from tests.support.memory.unmanaged import PLACEHOLDER
 
+SINCE = "2026-03-01T10:00:00Z"
 MISSING_IN_MOTO = (
     "GetFunctionRecursionConfig",
     "GetFunctionScalingConfig",
     "GetRuntimeManagementConfig",
     "ListFunctionUrlConfigs",
+    "ListServiceSpecificCredentials",
 )
 
 
@@ -79,33 +83,86 @@ def create_resources(*, is_public: bool) -> dict[str, str]:
     }
 
 
-@pytest.mark.parametrize(("is_public", "level"), [(True, "critical"), (False, "low")])
-def test_only_public_resources_are_critical(
-    monkeypatch: pytest.MonkeyPatch, is_public: bool, level: str
-) -> None:
+@pytest.fixture(autouse=True)
+def errors(monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, str]]:
+    """Start moto. A test can add an error code for an operation."""
     use_fake_credentials(monkeypatch, REGION)
     call = BaseClient._make_api_call
+    codes: dict[str, str] = {}
 
     def call_or_skip(client: Any, operation: str, request: Any) -> Any:
         if operation in MISSING_IN_MOTO:
             return {}
+        if operation in codes:
+            raise build_client_error(codes[operation], operation)
         return call(client, operation, request)
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call_or_skip)
     with mock_aws():
-        created = [
-            UnmanagedResource(type=f"AWS::{name}", physical_id=physical_id, since="2026-03-01T10:00:00Z")
-            for name, physical_id in create_resources(is_public=is_public).items()
-        ]
-        resources = {resource.logical_id: resource for resource in created}
-        settings = ScanSettings(undeclared="drift", compare_snapshot=partial(select_differences, resources))
-        (report,) = scan_stacks(
-            [build_state(PLACEHOLDER.ref, resources)], Clients(region=REGION), settings=settings
-        )
+        yield codes
+
+
+def scan_resources(created: list[UnmanagedResource]) -> StackReport:
+    resources = {resource.logical_id: resource for resource in created}
+    settings = ScanSettings(undeclared="drift", compare_snapshot=partial(select_differences, resources))
+    (report,) = scan_stacks(
+        [build_state(PLACEHOLDER.ref, resources)], Clients(region=REGION), settings=settings
+    )
+    return report
+
+
+@pytest.mark.parametrize(("is_public", "level"), [(True, "critical"), (False, "low")])
+def test_only_public_resources_are_critical(is_public: bool, level: str) -> None:
+    created = [
+        UnmanagedResource(type=f"AWS::{name}", physical_id=physical_id, since=SINCE)
+        for name, physical_id in create_resources(is_public=is_public).items()
+    ]
+    report = scan_resources(created)
     assert [resource.reason for resource in report.resources if resource.cause] == []
     assert {item.logical_id: item.severity.level for item in report.findings} == dict.fromkeys(
-        resources, level
+        (resource.logical_id for resource in created), level
     )
+
+
+def create_user(route: str, action: str) -> UnmanagedResource:
+    """Create a user who is allowed an action only through a group or a customer managed policy."""
+    iam = boto3.client("iam")
+    document = json.dumps(build_policy(Action=action, Resource="*"))
+    policy = iam.create_policy(PolicyName="logs", PolicyDocument=document)["Policy"]["Arn"]
+    iam.create_user(UserName="backup")
+    iam.create_group(GroupName="team")
+    iam.add_user_to_group(GroupName="team", UserName="backup")
+    if route == "policy":
+        iam.attach_user_policy(UserName="backup", PolicyArn=policy)
+    elif route == "policy of a group":
+        iam.attach_group_policy(GroupName="team", PolicyArn=policy)
+    else:
+        iam.put_group_policy(GroupName="team", PolicyName="logs", PolicyDocument=document)
+    return UnmanagedResource(type="AWS::IAM::User", physical_id="backup", since=SINCE)
+
+
+@pytest.mark.parametrize("route", ["policy", "policy of a group", "group"])
+@pytest.mark.parametrize(("action", "rule"), [("*", "A-ADMIN"), ("logs:PutLogEvents", "U-CREATED")])
+def test_user_is_rated_by_its_groups_and_policies(route: str, action: str, rule: str) -> None:
+    report = scan_resources([create_user(route, action)])
+    assert [finding.severity.rule for finding in report.findings] == [rule]
+
+
+@pytest.mark.parametrize("code", ["AccessDenied", "ServiceFailure"])
+@pytest.mark.parametrize("route", ["policy", "policy of a group"])
+def test_user_with_an_unreadable_policy_is_not_rated(errors: dict[str, str], route: str, code: str) -> None:
+    errors["GetPolicyVersion"] = code
+    (resource,) = scan_resources([create_user(route, "*")]).resources
+    assert not was_read(resource)
+
+
+def test_unreadable_policy_hides_no_other_critical_value(errors: dict[str, str]) -> None:
+    user = create_user("group", "*")
+    boto3.client("iam").attach_user_policy(UserName="backup", PolicyArn=f"arn:aws:iam::{ACCOUNT}:policy/logs")
+    errors["GetPolicyVersion"] = "AccessDenied"
+    report = scan_resources([user])
+    assert [finding.path for finding in report.findings] == [("Groups", "team")]
+    assert [gap.path[0] for gap in report.resources[0].gaps if gap.fixable] == ["ManagedPolicyArns"]
 
 
 def test_watched_types_are_located_by_their_id() -> None:
