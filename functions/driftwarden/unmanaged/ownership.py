@@ -17,10 +17,17 @@ from typing import Final, NamedTuple
 from driftwarden.aws.error_codes import NO_REGION_ACCESS_CODES, get_error_code
 from driftwarden.aws.regions import list_enabled_regions
 from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.errors import StateError, StateNotFound, StateUnreadable
+from driftwarden.core.errors import (
+    ResourceMissing,
+    StateError,
+    StateNotFound,
+    StateUnreadable,
+    ValueUnavailable,
+)
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import ResourceState, StackRef
 from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.attributes import read_attribute
 from driftwarden.scan.sources import find_optional_bucket
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.cloudformation.api import StackApi
@@ -34,6 +41,7 @@ from driftwarden.unmanaged.watchlist import UnmanagedResource, build_logical_id
 _BATCH_SIZE: Final = 4
 _CLOCK_SKEW: Final = timedelta(minutes=1)
 _CUSTOM_TYPES: Final = ("Custom::", "AWS::CloudFormation::CustomResource")
+_SECURITY_GROUP: Final = "AWS::EC2::SecurityGroup"
 _DEPARTED_STATUSES: Final = ("DELETE_COMPLETE", "DELETE_SKIPPED")
 
 
@@ -171,6 +179,8 @@ class OwnerSearch:
     def _read(self, stack: _Stack) -> list[tuple[str, str]]:
         try:
             resources = stack.list_resources()
+            if stack.is_local:
+                resources += self._list_group_ids(resources)
         except StateNotFound:
             return []
         except StateError as error:
@@ -179,6 +189,25 @@ class OwnerSearch:
         if stack.revision:
             self.revisions.add(stack.revision)
         return resources
+
+    def _list_group_ids(self, resources: Sequence[tuple[str, str]]) -> list[tuple[str, str]]:
+        """List the ids of the security groups without a `VpcId`, whose physical id is their name."""
+        if not any(resource.type == _SECURITY_GROUP for resource in self._wanted.values()):
+            return []
+        found = []
+        for resource_type, name in resources:
+            if resource_type != _SECURITY_GROUP or not name or name.startswith("sg-"):
+                continue
+            record = ResourceState(
+                logical_id=name, resource_type=resource_type, physical_id=name, properties={}
+            )
+            try:
+                found.append((resource_type, read_attribute(self.access, record, "IdOfName")))
+            except ResourceMissing:
+                continue
+            except ValueUnavailable as error:
+                raise StateError(f"The id of a stack's security group could not be read: {error}.") from error
+        return found
 
     def _record_owner(self, stack: _Stack, resources: Sequence[tuple[str, str]]) -> None:
         for resource_type, physical_id in resources:

@@ -40,6 +40,7 @@ _TYPE_ALIASES: Final = {
     "AWS::DocDB::DBCluster": "AWS::RDS::DBCluster",
     "AWS::DocDB::DBInstance": "AWS::RDS::DBInstance",
     "AWS::DynamoDB::GlobalTable": "AWS::DynamoDB::Table",
+    "AWS::KMS::ReplicaKey": "AWS::KMS::Key",  # Its region logs CreateKey (ReplicateKey reference).
     "AWS::Neptune::DBCluster": "AWS::RDS::DBCluster",
     "AWS::Neptune::DBInstance": "AWS::RDS::DBInstance",
     "AWS::S3Express::DirectoryBucket": "AWS::S3::Bucket",

@@ -14,7 +14,7 @@ from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.memory.commands import run, run_status
 from tests.support.memory.fixtures import memory_environment  # noqa: F401
 from tests.support.memory.memory_aws import ACCOUNT
-from tests.support.memory.tool_estate import build_log_group, build_policy, build_queue
+from tests.support.memory.tool_estate import build_log_group, build_policy, build_queue, build_security_group
 from tests.support.memory.unmanaged import CLOUDFORMATION, MALLORY, PLACEHOLDER, TERRAFORM, CreationFleet
 from tests.support.notifications.digests import run_digest
 from tests.support.scan.cloudtrail_records import build_role_session
@@ -182,6 +182,21 @@ def test_resource_that_is_gone_or_in_any_stack_is_dropped(
     del fleet.account.resources["brief"]
     assert fleet.run_hours(1) == []
     assert fleet.levels.keys() == {"Queue-namesake", "Role-orders"}
+
+
+def test_security_group_that_a_stack_knows_by_name_is_dropped(fleet: CreationFleet) -> None:
+    resource_type, _, properties = build_security_group("")
+    for name in ("web", "other"):
+        fleet.account.add((resource_type, f"sg-{name}", properties | {"GroupName": name}))
+        fleet.log(CLOUDFORMATION, "ec2:CreateSecurityGroup", {"groupName": name}, {"groupId": f"sg-{name}"})
+    groups = {name.title(): (resource_type, name, properties) for name in ("deleted", "web")}
+    fleet.account.api.deploy("Web", groups)
+    fleet.account.fault = "DescribeSecurityGroups"
+    fleet.run_hours()
+    assert fleet.levels == {}
+    fleet.account.fault = ""
+    fleet.run_hours(1)
+    assert fleet.levels == {"SecurityGroup-sg-other": "low"}
 
 
 def test_only_a_deploy_that_started_earlier_delays_the_alert(fleet: CreationFleet) -> None:

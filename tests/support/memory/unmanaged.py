@@ -46,6 +46,12 @@ class CreationAccount(MemoryAccount):
             raise build_client_error("NoSuchEntity")
         if operation == "GetResource" and request["Identifier"] not in self.resources:
             raise build_client_error("ResourceNotFoundException")
+        if operation == "DescribeSecurityGroups" and "GroupNames" in request:
+            groups = self._select("EC2::SecurityGroup")
+            ids = [key for key, live in groups.items() if live.get("GroupName") in request["GroupNames"]]
+            if not ids:
+                raise build_client_error("InvalidGroup.NotFound")
+            return super()._read(operation, {"GroupIds": ids})
         if operation == "ListRegions":
             return {"Regions": [{"RegionName": REGION}, {"RegionName": "eu-west-1"}]}
         if operation == "GetUser":

@@ -55,6 +55,7 @@ def test_close_windows_are_joined() -> None:
             True,
         ),
         ("DynamoDB::Table orders", "DynamoDB::GlobalTable orders", True),
+        ("KMS::Key mrk-1", "KMS::ReplicaKey mrk-1", True),
         ("RDS::DBCluster Graph", "Neptune::DBCluster graph", True),
         ("IAM::Role admin", "IAM::User admin", False),
         ("IAM::User a.b", "IAM::User a-b", False),
