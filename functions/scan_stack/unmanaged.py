@@ -98,7 +98,7 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
     rules = record_rules(context, control, rule_file)
     ends = rating.find_ends(history, report, departures)
     return Comparison(
-        document=document.add_notices(stored.record.pending_notices),
+        document=document.add_notices(watchlist.pending_notices),
         owner=get_owner(context, state),
         inputs=replace(build_inputs(context, state, rules), used_rules=usage.list_used(), proved_ends=ends),
         author_finder=authors,

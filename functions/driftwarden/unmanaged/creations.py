@@ -68,11 +68,9 @@ CREATED_TYPES: Final = {
 }
 """The types that can do the most harm come first. They are read first, and dropped last from a full list."""
 
-_SELECTORS: Final = (
-    *CREATED_TYPES.items(),
-    # A renamed user would otherwise count as deleted.
-    ("AWS::IAM::User", CreatedType("iam:UpdateUser", "request.newUserName")),
-)
+_RENAMED_USER: Final = CreatedType("iam:UpdateUser", "request.newUserName")
+"""A renamed user would otherwise count as deleted."""
+_SELECTORS: Final = (*CREATED_TYPES.items(), ("AWS::IAM::User", _RENAMED_USER))
 _OWNING_SERVICES: Final = (
     r"appflow|(application-)?autoscaling|batch|controltower|dms|ds|ec2fleet|ecs|eks[\w-]*|elasticbeanstalk"
     r"|elasticloadbalancing|elasticmapreduce|events|fms|guardduty|imagebuilder|organizations|rds|redshift"
@@ -86,7 +84,11 @@ _MIN_PAUSE: Final = timedelta(minutes=5)
 
 @dataclass(frozen=True, slots=True)
 class Creation:
-    """A created resource. Its id can be a stack's secret, so it must not be stored yet."""
+    """A created resource. Its id can be a stack's secret, so it must not be stored yet.
+
+    `physical_id` is "" for an IAM resource whose record lacks it. CloudTrail omits a request or response of
+    over 100 KB, and an intruder can pad a trust policy with that much white space.
+    """
 
     type: str
     physical_id: str
@@ -113,8 +115,11 @@ def list_creations(record: Record, *, is_global_only: bool = False) -> list[Crea
     operation = f"{service}:{get_operation_name(record)}"
     for name, created in _SELECTORS:
         if re.fullmatch(created.operations, operation) and (is_global_type(name) or not is_global_only):
+            ids = _list_ids(record, created)
+            if not ids and is_global_type(name) and created is not _RENAMED_USER:
+                ids = [""]
             event = parse_write_event(record)
-            return [Creation(name, physical_id, event) for physical_id in _list_ids(record, created)]
+            return [Creation(name, physical_id, event) for physical_id in ids]
     return []
 
 

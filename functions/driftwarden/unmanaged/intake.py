@@ -6,8 +6,10 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import Window, shift_timestamp
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.reports.document import Notice
 from driftwarden.scan.cloudtrail.attribution.operations import get_field
 from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.unmanaged.creations import CREATED_TYPES, Creation, join_windows, list_creations
@@ -32,14 +34,16 @@ def admit_resources(
 ) -> Watchlist:
     """Return the list with the new resources that no stack has, and without those that one has imported.
 
-    What cannot be decided stays in `windows` and `retained`, and `problem` says why.
+    What cannot be decided stays in `windows` and `retained`, and `problem` says why. A creation without an id
+    adds a notice.
     """
     search = _search_windows(watchlist, events, owners.access.region)
     resources = {resource.logical_id: resource for resource in watchlist.resources}
     new = {item.logical_id: item for item in watchlist.retained if item.logical_id not in resources}
-    for resource in _iter_created(search, events.clients.account_id, redact):
+    created = list(_iter_created(search, events.clients.account_id, redact))
+    for resource in created:
         name = resource.logical_id
-        if _replaces(resource, new.get(name) or resources.get(name)):
+        if resource.physical_id and _replaces(resource, new.get(name) or resources.get(name)):
             new[name] = resource
     owners.run(list(new.values()), watchlist.resources, set(watchlist.checked_revisions))
 
@@ -59,7 +63,7 @@ def admit_resources(
         "checked_revisions": sorted(owners.revisions),
         "problem": redact(problem),
     }
-    return watchlist.model_copy(update=update)
+    return watchlist.model_copy(update=update).add_notices(_describe_unnamed(created))
 
 
 def restore_resources(watchlist: Watchlist, history: FindingHistory) -> Watchlist:
@@ -115,6 +119,20 @@ def _iter_created(search: _Search, account: str, redact: Callable[[str], str]) -
             since=creation.event.time,
             creator=creation.event.to_writer(account, redact),
         )
+
+
+def _describe_unnamed(created: Sequence[UnmanagedResource]) -> list[Notice]:
+    """Return one notice about the creations whose records have no id, if there are any."""
+    unnamed = [(item.type, item.creator) for item in created if item.creator and not item.physical_id]
+    if not unnamed:
+        return []
+    resource_type, creator = unnamed[0]
+    message = (
+        f"CloudTrail omitted the name of {format_count(len(unnamed), 'new IAM resource')}, so no scan can "
+        "rate them. An intruder can cause that with a very large request. "
+        f"Look in IAM for the {resource_type} that {creator.name} created at {creator.time}."
+    )
+    return [Notice(kind="coverageLost", message=message)]
 
 
 def _replaces(created: UnmanagedResource, known: UnmanagedResource | None) -> bool:

@@ -275,6 +275,17 @@ def test_failed_read_ends_nothing_and_is_retried(fleet: CreationFleet) -> None:
     assert "GetUser" in gap["text"]
 
 
+def test_role_whose_record_is_too_large_to_name_it_is_announced_once(fleet: CreationFleet) -> None:
+    omitted = {"omitted": "true", "reason": "requestParameters too large"}
+    for _ in range(2):
+        fleet.log(MALLORY, "iam:CreateRole", omitted | {"description": SECRET}, omitted)
+    (notice,) = fleet.run_hours(5)
+    text = " ".join(notice["text"].split())
+    assert "2 new IAM resources" in text
+    assert "AWS::IAM::Role that mallory created" in text
+    assert SECRET not in str([notice, fleet.account.objects])
+
+
 def test_corrupt_watchlist_is_announced_and_keeps_the_findings(fleet: CreationFleet) -> None:
     fleet.create_admin_user("backup")
     fleet.run_hours()
