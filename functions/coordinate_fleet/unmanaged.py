@@ -137,8 +137,8 @@ class PlaceholderPlanner:
     def _plan_region(self, stack: StackId) -> _Region:
         due = self._collect_due_work(stack)
         search, member = _Region(due, self._members.get(stack))
-        # Apart from this step, only a scan changes a watchlist.
-        if due.windows or due.retained or (member and member.due_since):
+        # Apart from this step, only a scan changes a watchlist. A new search may find that of an earlier one.
+        if due.windows or due.retained or (member and member.due_since) or stack not in self._searches:
             try:
                 search, member = self._update_watchlist(due)
             except PublishError as error:
@@ -191,7 +191,8 @@ class PlaceholderPlanner:
             return _Region(search, self._build_member(stack, _NEEDS_SCAN))
 
         history = load_history(self._bucket, stack).record
-        if history.updated_at < self._members[stack].due_since:  # The last scan left no result.
+        previous = self._members.get(stack)
+        if previous and history.updated_at < previous.due_since:  # The last scan left no result.
             return _Region(search, self._build_member(stack, _NEEDS_SCAN))
         if watchlist.resources or history.open_findings:
             return _Region(search, self._build_member(stack, REVISION))

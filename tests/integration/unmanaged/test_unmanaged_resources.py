@@ -368,6 +368,18 @@ def test_turning_it_off_is_announced_if_resources_are_listed(fleet: CreationFlee
     assert "Queue-jobs" not in run_status()
 
 
+def test_turning_it_on_again_resumes_the_scans_of_listed_resources(fleet: CreationFleet) -> None:
+    fleet.create_role("worker")
+    fleet.run_hours()
+    fleet.table["unmanaged_resources"] = False
+    fleet.attach_admin("Role", "worker")
+    fleet.run_hours()
+    fleet.table["unmanaged_resources"] = True
+    (alert,) = fleet.run_hours()
+    assert alert["severity"] == "critical"
+    assert "Role-worker" in run_status()
+
+
 def test_hour_without_creations_costs_no_further_request(fleet: CreationFleet) -> None:
     fleet.account.deploy("Jobs", Queue=fleet.create_queue("jobs", CLOUDFORMATION))
     fleet.run_hours(3)
