@@ -77,7 +77,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     rules = _record_rule_file(event, environment)
     changes = _compare_with_previous(event, listed, previous, precedence, _choose_settings(rules, previous))
 
-    planner = PlaceholderPlanner(event, bucket, listed.stacks, previous, changes.inventory)
+    planner = PlaceholderPlanner(event, bucket, listed.stacks, previous, changes)
     due, next_inventory = plan_scans(event, bucket, changes, rules, planner.collect)
     placeholders = planner.plan()
     placeholder_scans, unmanaged = plan_scans(event, bucket, placeholders, rules)
@@ -101,8 +101,12 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
 
 
 def _add_placeholders(stacks: StackInventory, unmanaged: StackInventory) -> StackInventory:
-    members = [*stacks.members, *unmanaged.members]
-    return stacks.model_copy(update={"members": members, "creation_searches": unmanaged.creation_searches})
+    update = {
+        "members": [*stacks.members, *unmanaged.members],
+        "creation_searches": unmanaged.creation_searches,
+        "retained_since": unmanaged.retained_since,
+    }
+    return stacks.model_copy(update=update)
 
 
 def _choose_settings(rules: RuleRecord | None, previous: StackInventory) -> _RuleSettings:

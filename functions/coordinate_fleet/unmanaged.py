@@ -60,7 +60,7 @@ class PlaceholderPlanner:
         bucket: The reports bucket.
         sources: The fleet's state sources.
         previous: The inventory of the previous run.
-        current: That of this run, without placeholder stacks.
+        changes: What this run has discovered, without placeholder stacks.
     """
 
     def __init__(
@@ -69,19 +69,22 @@ class PlaceholderPlanner:
         bucket: ReportBucket,
         sources: Iterable[StateSource],
         previous: StackInventory,
-        current: StackInventory,
+        changes: InventoryChanges,
     ) -> None:
+        current = changes.inventory
         self._fleet = FleetDefinition.model_validate(event.fleet)
         self._is_enabled = self._fleet.reports_unmanaged and event.settings.is_frequent
         self._bucket = bucket
         self._sources = {source.account: source for source in sources}
         self._now = format_timestamp(datetime.now(UTC))
-        self._last_run = previous.listed_at
+        self._retained_since = previous.retained_since or previous.listed_at
+        self._listed_at = current.listed_at
         self._exclusions = current.exclusions
         self._searches = {search.stack_id: search for search in previous.creation_searches}
         self._members = {m.stack_id: m for m in previous.members if m.ref.is_placeholder}
         self._marks = {StackId.for_unmanaged(m.account, m.region): m for m in current.marks}
         self._retained: dict[StackId, list[UnmanagedResource]] = defaultdict(list)
+        self._unread = {member.stack_id for member in (*changes.destroyed, *changes.discovered)}
 
         revisions = {member.stack_id: member.revision for member in previous.members}
         self._deployed_accounts = {
@@ -91,9 +94,10 @@ class PlaceholderPlanner:
         self._readable_accounts = {m.account for m in current.marks}.union(current.listed_accounts)
 
     def collect(self, history: FindingHistory) -> None:
-        """Note what a stack has left behind since the previous run. Thread-safe."""
+        """Note what a stack has left behind since the last run that read all histories. Thread-safe."""
+        self._unread.discard(history.stack_id)
         for item in history.retained:
-            is_recent = bool(item.left_at) and item.left_at >= self._last_run
+            is_recent = bool(item.left_at) and item.left_at >= self._retained_since
             if is_recent and item.type in WATCHED_TYPES and MASK not in item.physical_id:
                 stack = StackId.for_unmanaged(history.account, get_event_region(item.type, history.region))
                 resource = UnmanagedResource(
@@ -115,11 +119,15 @@ class PlaceholderPlanner:
 
         regions = map_concurrently(self._plan_region, watched)
         members = [region.member for region in regions if region.member]
+        retained_since = self._listed_at
+        if self._unread:
+            retained_since = self._retained_since
         inventory = StackInventory(
             fleet=self._fleet.name,
             members=members,
             marks=list(self._marks.values()),
             creation_searches=[region.search for region in regions],
+            retained_since=retained_since,
         )
         return InventoryChanges(
             inventory=inventory,

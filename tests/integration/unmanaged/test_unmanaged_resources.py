@@ -5,11 +5,13 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Callable
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
 
-from driftwarden.reports.storage.keys import build_watchlist_key
+from driftwarden.core.errors import PublishError
+from driftwarden.reports.storage.keys import build_history_key, build_watchlist_key
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.memory.commands import run, run_status
 from tests.support.memory.fixtures import memory_environment  # noqa: F401
@@ -327,6 +329,20 @@ def test_resource_that_a_stack_leaves_behind_joins(fleet: CreationFleet, is_dele
         fleet.account.deploy("Shop", Orders=build_queue("orders"))
     assert fleet.run_hours() == []
     assert fleet.levels == {"Queue-jobs": "low", "LogGroup-shop": "low"}
+
+
+def test_retained_resource_joins_after_its_history_could_not_be_read(fleet: CreationFleet) -> None:
+    stack = fleet.account.deploy("Shop", Orders=build_queue("orders"))
+    stack.template["Resources"]["Orders"]["DeletionPolicy"] = "Retain"
+    fleet.run_hours(1)
+    stack.set_status("DELETE_COMPLETE")
+    fleet.run_hours(1)
+    fleet.account.fault = f"GetObject {build_history_key(replace(PLACEHOLDER, name='Shop'))}"
+    with pytest.raises(PublishError):
+        fleet.run_hours(1)
+    fleet.account.fault = ""
+    fleet.run_hours()
+    assert fleet.levels == {"Queue-orders": "low"}
 
 
 def test_no_secret_of_a_stack_or_a_request_is_stored_or_sent(fleet: CreationFleet) -> None:

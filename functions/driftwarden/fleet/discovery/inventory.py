@@ -149,6 +149,7 @@ class StackInventory(VersionedModel, AlertSettingsMixin):
         alert_settings: Those that the rule file set then.
         excluded: The members that they took out. One is reported as removed only when its exclusion ends.
         listed_at: When the last run discovered the stacks; empty before the first run.
+        retained_since: The next run collects the resources that stacks have left behind since then.
         selection: The fleet's `source`, `include` and `regions` in that run.
     """
 
@@ -165,6 +166,7 @@ class StackInventory(VersionedModel, AlertSettingsMixin):
     exclusions: list[Exclusion] = Field(default=[])
     excluded: list[FleetMember] = Field(default=[])
     listed_at: Timestamp | Literal[""] = ""
+    retained_since: Timestamp | Literal[""] = ""
     selection: dict[str, Any] = Field(default={})
 
 
