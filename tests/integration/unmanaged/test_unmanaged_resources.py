@@ -63,6 +63,12 @@ def test_attack_alerts_once_with_its_author_and_does_not_page(
     assert fleet.run_hours() + fleet.run(hours=24) == []
 
 
+def test_critical_resource_also_goes_to_chat(fleet: CreationFleet) -> None:
+    fleet.fields["connections"]["chatTopicArn"] = f"arn:aws:sns:us-east-1:{ACCOUNT}:chat"
+    fleet.create_admin_user("backup")
+    assert sorted(alert["topic"] for alert in fleet.run_hours(3)) == ["alerts", "chat"]
+
+
 @pytest.mark.parametrize("is_scheduled", [True, False])
 def test_harmless_resource_is_one_low_finding_without_an_alert(
     fleet: CreationFleet, is_scheduled: bool
