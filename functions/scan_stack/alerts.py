@@ -1,8 +1,4 @@
-"""The last step of a scan: a listed stack delivers its alerts, and a fleet's stack asks the fleet to.
-
-A listed stack is named in the configuration, and has its own scanner. A fleet discovers its stacks, and
-groups their alerts.
-"""
+"""The last step of a scan: a listed stack delivers its alerts, and a fleet's stack asks the fleet to."""
 
 from __future__ import annotations
 

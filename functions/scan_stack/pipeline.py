@@ -1,7 +1,6 @@
 """The first step of a scan: loads a stack's state and scans its resources.
 
-The state has the expected values, and the snapshot has the undeclared values that earlier scans saw. A
-partial scan reads only the resources of a change event (an event scan), or those of some `services`.
+A partial scan reads only the resources of a change event (an event scan), or those of some `services`.
 """
 
 from __future__ import annotations

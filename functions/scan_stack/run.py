@@ -124,7 +124,7 @@ def _list_fleet_stacks(context: ScanContext) -> list[StackId]:
 
 
 def _save_snapshot(snapshots: SnapshotStore, document: ScanReport, *, is_history_saved: bool) -> None:
-    """Save only outside a deployment, when live values are a reliable baseline."""
+    """Save the snapshot, unless a deploy is running. The live values are not final then."""
     if document.error or document.during_deployment or document.destroyed:
         return
     if snapshots.handovers and not is_history_saved:

@@ -1,7 +1,6 @@
 """Exit codes of drift detection, shared by the CLI, the scanner and alerts.
 
-A gap is fixable if the user can clear it, for example with a permission, and acknowledged if, for example, an
-ignore rule covers it. Three tests tolerate different gaps:
+A gap is acknowledged if, for example, an ignore rule covers it. Three tests tolerate different gaps:
 - `is_fully_compared` tolerates none.
 - `is_checked` tolerates values that AWS never returns, such as passwords. Summaries count with it.
 - `is_incomplete` tolerates all but fixable gaps that are not acknowledged. It decides the exit code.

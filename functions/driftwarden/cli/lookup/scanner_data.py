@@ -1,9 +1,7 @@
 """Find the snapshots and histories that a deployment's scanners store.
 
-With this data from the reports bucket, a command gets the same result as a scheduled scan:
-- Snapshot: the values that a template omits, as an earlier scan read them.
-- Finding history: a stack's findings, with the author (the IAM role) of each value, if it is confirmed.
-- Marks: a fleet's summary of CloudTrail's event history, which shows when each service had writes.
+With these and a fleet's marks (see `scan/cloudtrail/event_history.py`), a command gets the same result as a
+scheduled scan.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Finds the stacks that a command line names, in both sources and in the selected regions.
 
-The sources are CloudFormation and cdkd, a tool that deploys CDK apps without it. A root stack is one that is
-not nested in another.
+A root stack is one that is not nested in another.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Converts the findings of a scan report to the form that the history stores.
 
-That includes a digest of each live value, with which a fleet compares the findings of its stacks.
+That includes a hash of each live value, with which a fleet compares the findings of its stacks.
 """
 
 import re

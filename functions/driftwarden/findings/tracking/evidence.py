@@ -1,7 +1,6 @@
 """Answers what one scan compared, and what it reported at the path of a tracked finding.
 
 A scan that reports nothing for a value may not have compared it. The report lists such a value as a gap.
-A gap is fixable if the user can clear it, such as a denied read.
 """
 
 from __future__ import annotations

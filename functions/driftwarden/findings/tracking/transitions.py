@@ -1,6 +1,6 @@
 """Works out the next state of each finding from one scan.
 
-A finding that the scan reports is new, changed or persisting. The `digest` of its live value tells the last
+A finding that the scan reports is new, changed or persisting. The hash of its live value tells the last
 two apart. `closing.py` handles the others. Each new value and each end then gets a revision, which alerts.
 """
 

@@ -1,7 +1,7 @@
 """The state sources of a fleet, from its `[[fleets]]` table.
 
 A state source is one place in which stacks are listed: an account's CloudFormation, or a state bucket of
-cdkd, a tool that deploys CDK apps without CloudFormation. A fleet of three accounts and both tools has six.
+cdkd. A fleet of three accounts and both tools has six.
 """
 
 from __future__ import annotations

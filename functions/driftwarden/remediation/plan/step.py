@@ -2,8 +2,7 @@
 
 A top-level property that cannot be written becomes a refusal, and the others are still reverted.
 
-An expected value usually comes from the baseline, which is the template or a read just after the deploy. For
-an undeclared value, it can come from the scanner's snapshot instead.
+An expected value usually comes from the baseline. An undeclared one can come from the snapshot instead.
 """
 
 from __future__ import annotations

@@ -2,8 +2,7 @@
 
 This runs after all resources are read, because one resource can contain another's secret.
 
-A difference has the real values, and its finding is the redacted form. A gap is fixable if the user can do
-something about it, such as granting a permission.
+A difference has the real values, and its finding is the redacted form.
 
 Each resource that needs attention also gets its physical id and a console link. The report warns about the
 stack's managing tool, its rules, and values of unknown ownership.

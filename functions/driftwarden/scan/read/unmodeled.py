@@ -47,7 +47,7 @@ def mark_unmodeled_fields(context: ReadContext, live: Mapping[str, Any]) -> dict
 
 
 def list_unmodeled_gaps(context: ReadContext) -> Iterator[Gap]:
-    """Yield a gap (a value that was not compared) for each of `context.unmodeled_paths`.
+    """Yield a gap for each of `context.unmodeled_paths`.
 
     The botocore version in our lock file can read every field of our CloudFormation schemas. We therefore
     advise an upgrade only for a field that those schemas have.

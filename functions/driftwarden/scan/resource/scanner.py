@@ -1,9 +1,6 @@
 """Scan one resource: resolve its baseline, read it and compare.
 
 Resolving the baseline replaces references, such as `{{resolve:ssm:...}}`, with their values.
-
-The result has a gap for each value that could not be compared. A gap is fixable if, for example, a permission
-would make the value readable.
 """
 
 from __future__ import annotations

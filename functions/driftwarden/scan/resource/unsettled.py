@@ -1,7 +1,7 @@
 """Handles "unsettled" properties: those that a failed cdkd update may have changed.
 
-cdkd lists them in its state. A difference there need not be a manual edit, so it can be reported as a gap (a
-value that was not compared). A property is settled once all its differences are accepted or reverted.
+cdkd lists them in its state. A difference there need not be a manual edit, so it can be reported as a gap.
+A property is settled once all its differences are accepted or reverted.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """The `scan` command: run deployed scanners and print the reports that they store.
 
-No stack is scanned twice. A listed stack is named in the configuration, and its scanner also scans its nested
-stacks. A discovered stack belongs to a fleet. For example, `scan Shop` starts one scan if Shop is listed. If
-Shop is discovered, it also starts one for the nested stack `Shop~Network`.
+No stack is scanned twice. The scanner of a listed stack also scans its nested stacks. For example,
+`scan Shop` starts one scan if Shop is listed. If Shop is in a fleet, it also starts one for `Shop~Network`.
 """
 
 from __future__ import annotations

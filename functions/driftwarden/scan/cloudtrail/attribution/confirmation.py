@@ -36,7 +36,7 @@ CERTAINTY_BY_EFFECT: Final[dict[Effect, Certainty]] = {
 }
 _NO_WRITE: Final = "event history shows no write of this value"
 _SEVERAL_WRITERS: Final = "several identities wrote the property"
-_NOT_AUTOMATION: Final = "only a role that no person is using counts as a tool"
+_NOT_A_TOOL: Final = "only a role that no person is using counts as a tool"
 _INCOMPLETE: Final = "event history had too many records to read"
 _UNKNOWN_RESOURCE: Final = "CloudTrail does not show which resource another identity changed"
 _DELETION: Final = "a deletion is never a tool's routine"
@@ -173,7 +173,7 @@ def _find_doubt(author: Author, search: Search) -> str:
     if len(author.identities) > 1:
         return _SEVERAL_WRITERS
     if not author.identities[0].is_tool:
-        return _NOT_AUTOMATION
+        return _NOT_A_TOOL
     if search.is_deletion:
         return _DELETION
     if not search.is_complete:

@@ -57,8 +57,8 @@ class WriteEvent:
         person: The most specific name in the record.
         role: The name of the caller's role, for display.
         tool: The client, such as "console" or "AWS CLI".
-        tool_role: The role as `ACCOUNT/NAME` if the caller is automation, otherwise "". Only such a role
-            can match the `by` of an ignore rule.
+        tool_role: The role as `ACCOUNT/NAME` if the caller is a tool, otherwise "". Only such a role can
+            match the `by` of an ignore rule.
     """
 
     __pydantic_config__ = ConfigDict(extra="forbid")
