@@ -14,7 +14,7 @@ from runtime.scan_event import ScanEvent
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Invocation:
+class LambdaInvocation:
     """From the Lambda context. `function` is an unqualified ARN; `remaining` is the time until timeout."""
 
     request_id: str
@@ -28,7 +28,7 @@ class ScanContext:
     """The request for one stack. `root` is the listed stack that it is nested in, or the stack itself."""
 
     event: ScanEvent
-    invocation: Invocation
+    invocation: LambdaInvocation
     environment: ScannerEnvironment
     bucket: ReportBucket
     stack: StackId
@@ -42,7 +42,7 @@ class ScanContext:
 
 
 def create_context(
-    event: ScanEvent, invocation: Invocation, environment: ScannerEnvironment, root: str
+    event: ScanEvent, invocation: LambdaInvocation, environment: ScannerEnvironment, root: str
 ) -> ScanContext:
     """Return the context of a scan that starts now."""
     stack = event.get_stack_id(invocation.account)

@@ -12,7 +12,7 @@ from runtime.environment import ScannerEnvironment
 from runtime.function import logger, run_with_redaction
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import check_manual_request, is_scheduled_request, parse_event
-from scan_stack.context import Invocation
+from scan_stack.context import LambdaInvocation
 from scan_stack.partial import MAX_POSTPONEMENTS, postpone
 from scan_stack.run import run
 
@@ -35,7 +35,7 @@ def _dispatch(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
     is_alias = qualifier not in ("", "$LATEST")
     if is_alias:  # Responders may invoke only an alias.
         check_manual_request(event)
-    invocation = Invocation(
+    invocation = LambdaInvocation(
         request_id=context.aws_request_id,
         account=get_arn_account(function_arn),
         function=function_arn,
@@ -54,7 +54,9 @@ def _split_qualifier(arn: str) -> tuple[str, str]:
     return f"{location}{separator}{name}", qualifier
 
 
-def _scan(event: dict[str, Any], invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
+def _scan(
+    event: dict[str, Any], invocation: LambdaInvocation, environment: ScannerEnvironment
+) -> dict[str, Any]:
     response = run(parse_event(event, environment), invocation, environment)
     is_complete = not any(
         "skipped" in scan or scan["problems"] for scan in (response, *response.get("nested", ()))
@@ -65,7 +67,7 @@ def _scan(event: dict[str, Any], invocation: Invocation, environment: ScannerEnv
 
 
 def _scan_message(
-    batch: dict[str, Any], invocation: Invocation, environment: ScannerEnvironment
+    batch: dict[str, Any], invocation: LambdaInvocation, environment: ScannerEnvironment
 ) -> dict[str, Any]:
     """Postpone a failed scan. Left in the queue, it would delay all scans of its account."""
     (record,) = batch["Records"]

@@ -35,7 +35,7 @@ from runtime.metrics import emit_scan_metrics
 from runtime.scan_event import ScanEvent
 from scan_stack.alerts import send_alerts
 from scan_stack.comparison import describe_failure
-from scan_stack.context import Invocation, ScanContext, create_context
+from scan_stack.context import LambdaInvocation, ScanContext, create_context
 from scan_stack.nested import scan_with_nested, track_nested_stacks
 from scan_stack.partial import ScanSkipped, check_scan_needed, schedule_rescan, skip_scan
 from scan_stack.pipeline import compare_stack
@@ -52,7 +52,7 @@ _HISTORY_NOT_SAVED: Final = Notice(
 )
 
 
-def run(event: ScanEvent, invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
+def run(event: ScanEvent, invocation: LambdaInvocation, environment: ScannerEnvironment) -> dict[str, Any]:
     """Scan the stack of a parsed event, and the stacks that are nested in a listed one."""
     deadline = datetime.now(UTC) + invocation.remaining
 

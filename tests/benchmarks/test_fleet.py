@@ -22,7 +22,7 @@ from driftwarden.scan.read import quotas
 from driftwarden.scan.snapshots.store import SnapshotStore
 from runtime.scan_event import ScanEvent
 from scan_stack.comparison import Comparison
-from scan_stack.context import Invocation, create_context
+from scan_stack.context import LambdaInvocation, create_context
 from scan_stack.pipeline import ScanProgress, run_scan
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.faults.proxy import FaultProxy
@@ -91,7 +91,7 @@ def _build_row(kind: str, physical_id: str, properties: dict[str, Any]) -> dict[
 def _scan(stack: str, topic: str) -> ScanReport:
     """Scan one stack as the scanner function does."""
     # The scan's deadline is in real time, and the quotas use simulated time.
-    invocation = Invocation(
+    invocation = LambdaInvocation(
         request_id=f"scan-{stack}", account=ACCOUNT, function="", remaining=timedelta(days=1)
     )
     context = create_context(

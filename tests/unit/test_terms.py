@@ -87,8 +87,8 @@ def test_finds_retired_terms_only_in_messages(source: str, terms: list[str]) -> 
 
 @pytest.fixture(scope="module")
 def sources() -> dict[str, str]:
-    """The text of each module of the `driftwarden` package, by path."""
-    paths = ROOT.glob("functions/driftwarden/**/*.py")
+    """The text of each module of the core package and the handlers, by path."""
+    paths = ROOT.glob("functions/**/*.py")
     return {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for path in paths}
 
 

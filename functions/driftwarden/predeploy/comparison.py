@@ -24,15 +24,15 @@ from driftwarden.state.template.evaluator import Evaluator
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Comparison:
+class ValueComparison:
     """Whether a value changes: `CHANGED`, `UNCHANGED`, or undetermined for a reason."""
 
     is_changed: bool = False
     undetermined_reason: str | None = None
 
 
-CHANGED: Final = Comparison(is_changed=True)
-UNCHANGED: Final = Comparison()
+CHANGED: Final = ValueComparison(is_changed=True)
+UNCHANGED: Final = ValueComparison()
 
 
 class TemplateComparer:
@@ -70,7 +70,7 @@ class TemplateComparer:
                 undetermined[path] = comparison.undetermined_reason
         return changed, undetermined
 
-    def compare_metadata(self, logical_id: str) -> Comparison:
+    def compare_metadata(self, logical_id: str) -> ValueComparison:
         """Compare a resource's `Metadata`, whose change causes an update. cdkd ignores it."""
         if self._deployed.is_cdkd:
             return UNCHANGED
@@ -86,7 +86,7 @@ class TemplateComparer:
 
     def compare_expressions(
         self, old: Any, new: Any, path: Path = (), record: ResourceState | None = None
-    ) -> Comparison:
+    ) -> ValueComparison:
         """Compare two CloudFormation expressions at a path. For properties, `record` is their resource.
 
         It compares their traces. A trace is the expression and all that it reads, such as parameter values.
@@ -97,23 +97,23 @@ class TemplateComparer:
             after = self._deployed.rewrite(after, record)
 
         if tokens := list_undetermined(after):
-            return Comparison(undetermined_reason=str(self._reasons.explain(tokens)))
+            return ValueComparison(undetermined_reason=str(self._reasons.explain(tokens)))
         if before == after:
             return UNCHANGED
         # CloudFormation can return `café` as `caf?`, so such a difference is not certain.
         comparer = DeclarationComparer(compares_text=True, has_lossy_text=True)
         if comparer.certainly_differ(before, after):
             return CHANGED
-        return Comparison(undetermined_reason="CloudFormation does not return its exact deployed value")
+        return ValueComparison(undetermined_reason="CloudFormation does not return its exact deployed value")
 
-    def _compare_uncertain(self, record: ResourceState, path: Path, new_value: Any) -> Comparison:
+    def _compare_uncertain(self, record: ResourceState, path: Path, new_value: Any) -> ValueComparison:
         """Compare a property that is unknown or masked on one side, or may have lost characters."""
         if not self._deployed.is_cdkd:
             old, new = self._get_sections(record.logical_id, "Properties")
             return self.compare_expressions(old, new, path, record)
         if has_unknown(new_value):
-            return Comparison(undetermined_reason=str(self._reasons.explain(new_value)))
-        return Comparison(undetermined_reason="its deployed value is masked")
+            return ValueComparison(undetermined_reason=str(self._reasons.explain(new_value)))
+        return ValueComparison(undetermined_reason="its deployed value is masked")
 
     def _get_sections(self, logical_id: str, key: str) -> tuple[Any, Any]:
         """Return a part of a resource's declaration in the deployed template, and in the new one."""

@@ -22,7 +22,7 @@ from driftwarden.keep.template.changes import (
     requires_replacement,
 )
 from driftwarden.keep.template.declarations import DeclarationComparer
-from driftwarden.predeploy.comparison import UNCHANGED, Comparison, TemplateComparer
+from driftwarden.predeploy.comparison import UNCHANGED, TemplateComparer, ValueComparison
 from driftwarden.predeploy.deployed import DeployedStack
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.state.template.evaluator import Evaluator
@@ -181,12 +181,12 @@ class ResourceChanges:
             current_outputs=None,
         )
 
-    def _compare_metadata(self, logical_id: str) -> Comparison:
+    def _compare_metadata(self, logical_id: str) -> ValueComparison:
         if self._new.change_set:
             return UNCHANGED  # The change set itself lists the resources that are updated.
         return self._comparer.compare_metadata(logical_id)
 
-    def _find_other_cause(self, logical_id: str, metadata: Comparison) -> str:
+    def _find_other_cause(self, logical_id: str, metadata: ValueComparison) -> str:
         """Return what updates a resource apart from its properties, for a message. Empty if nothing does."""
         if self.has_new_stack_tags:
             return "the stack's tags"

@@ -16,7 +16,7 @@ from runtime.environment import ScannerEnvironment
 from runtime.scan_event import ScanEvent
 from scan_stack import alerts, sinks, storage
 from scan_stack.comparison import Comparison
-from scan_stack.context import Invocation, ScanContext, create_context
+from scan_stack.context import LambdaInvocation, ScanContext, create_context
 from scan_stack.response import build_response
 
 
@@ -48,7 +48,7 @@ def create_listed_context(document: ScanReport, topic: str, **settings: Any) -> 
     """Return the context of a listed stack's scan. It uses the default clients and the bucket `reports`."""
     touched = [{"logicalId": name, "at": document.started_at} for name in document.scanned_resources or ()]
     request = {"stack": document.stack, "region": document.region, "touched": touched}
-    invocation = Invocation(
+    invocation = LambdaInvocation(
         request_id=document.scan_id, account=document.account, function="", remaining=timedelta(minutes=15)
     )
     return create_context(
