@@ -1,5 +1,9 @@
 """The stored result of comparing a function's code with its template."""
 
+from typing import Annotated
+
+from pydantic import Field
+
 from driftwarden.core.json_model import LenientModel
 
 
@@ -10,7 +14,7 @@ class CodeCheck(LenientModel):
         declaration: Hash of the `Code` property. The other fields apply only while it stays the same.
         live_hash: The package that was last checked, or "".
         expected_hash: The asset, or the last package that matched the inline text, or "".
-        files_digest: Hash of the files of that package, including those that CloudFormation adds.
+        files_hash: Hash of the files of that package, including those that CloudFormation adds.
         skipped_files: The names of those added files, which the template does not show. None if not known.
         was_modified: Whether the function changed between its deployment and the first check.
     """
@@ -18,6 +22,6 @@ class CodeCheck(LenientModel):
     declaration: str
     live_hash: str = ""
     expected_hash: str = ""
-    files_digest: str = ""
+    files_hash: Annotated[str, Field(alias="filesDigest")] = ""
     skipped_files: list[str] | None = None
     was_modified: bool = False

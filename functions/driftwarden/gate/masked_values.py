@@ -22,6 +22,7 @@ from driftwarden.gate.rules import PlanEntry
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource
 
 _KEY_BYTES: Final = 32
+_Hmac = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
 
 
 class MaskedValueHashes(JsonModel):
@@ -31,7 +32,7 @@ class MaskedValueHashes(JsonModel):
     """
 
     key: str = Field(default="", pattern=r"^(([A-Za-z0-9+/]{4})*[A-Za-z0-9+/]{2}[A-Za-z0-9+/=]{2})?$")
-    digests: tuple[Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")], ...] = ()
+    hashes: Annotated[tuple[_Hmac, ...], Field(alias="digests")] = ()
 
 
 def hash_masked_values(plan: PlanContent, clients: Clients, key_arn: str | None) -> MaskedValueHashes:
@@ -47,7 +48,7 @@ def hash_masked_values(plan: PlanContent, clients: Clients, key_arn: str | None)
     response = _call_kms(clients, "generate_data_key", plan.id, KeyId=key_arn, NumberOfBytes=_KEY_BYTES)
     return MaskedValueHashes(
         key=b64encode(response["CiphertextBlob"]).decode(),
-        digests=tuple(_compute_hmac(response["Plaintext"], text) for text in messages),
+        hashes=tuple(_compute_hmac(response["Plaintext"], text) for text in messages),
     )
 
 
@@ -68,7 +69,7 @@ def load_masked_value_check(
         text = _describe_values(entry)
         if not text:
             return True
-        return key is not None and _compute_hmac(key, text) in stored.digests
+        return key is not None and _compute_hmac(key, text) in stored.hashes
 
     return is_unchanged
 

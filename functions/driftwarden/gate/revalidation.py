@@ -146,7 +146,7 @@ def describe_plan_change(before: PlanEntry, current: PlanEntry) -> str:
         return "its undeclared values changed"
 
     reasons = []
-    if before.live_digest != current.live_digest:
+    if before.live_hash != current.live_hash:
         reasons.append("its live values changed")
     is_replaced = before.physical_id != current.physical_id
     if is_replaced or _get_baseline_values(before) != _get_baseline_values(current):

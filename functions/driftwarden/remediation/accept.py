@@ -168,7 +168,7 @@ def build_entry(finding: Finding, value_hash: str, scope: str, **fields: Any) ->
         path=finding.path,
         hash=value_hash,
         kind=finding.kind.value,
-        declaration_digest=scope,
+        declaration_hash=scope,
         accepted_at=now,
         **fields,
     )

@@ -10,7 +10,7 @@ from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
-from typing import Any, Final, Literal, TypeAlias
+from typing import Annotated, Any, Final, Literal, TypeAlias
 
 from pydantic import Field
 
@@ -31,7 +31,7 @@ _ADVICE: Final = {
 
 
 class AcceptanceEntry(ExtensibleModel):
-    """A stored `Acceptance`. It applies while `declaration_digest` equals the path's `hash_scope`."""
+    """A stored `Acceptance`. It applies while `declaration_hash` equals the path's `hash_scope`."""
 
     path: tuple[str | int, ...] = Field(min_length=1)
     value: Any = None
@@ -39,7 +39,7 @@ class AcceptanceEntry(ExtensibleModel):
     kind: str = ""
     accepted_by: str
     accepted_at: Timestamp
-    declaration_digest: str
+    declaration_hash: Annotated[str, Field(alias="declarationDigest")]
     reason: str = ""
     expires: str = Field(default="", pattern=r"^(\d{4}-\d\d-\d\d)?$")
 
@@ -86,7 +86,7 @@ class AcceptanceEntry(ExtensibleModel):
         hashes = {hash_scope(variant, self.path) for variant in variants}
         # Release 0.6.0 used the physical id for every path.
         hashes.update(_hash_scope(variant, variant.physical_id, self.path) for variant in variants)
-        return self.declaration_digest not in hashes
+        return self.declaration_hash not in hashes
 
 
 ResourceEntries: TypeAlias = dict[str, list[AcceptanceEntry]]
@@ -153,7 +153,7 @@ def attach_acceptances(bucket: StateBucket, key: str, state: StackState) -> Stac
 def _list_inherited(departed: Sequence[AcceptanceEntry], record: ResourceState) -> list[AcceptanceEntry]:
     """Return the entries of former resources for the children that this resource defines now."""
     lasting = (entry for entry in departed if hash_lasting_child(record, entry.path))
-    return [entry for entry in lasting if entry.declaration_digest == hash_scope(record, entry.path)]
+    return [entry for entry in lasting if entry.declaration_hash == hash_scope(record, entry.path)]
 
 
 def fetch_replaceable(bucket: StateBucket, key: str) -> FetchedObject | None:

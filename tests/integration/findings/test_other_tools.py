@@ -78,7 +78,7 @@ def test_acceptance_of_an_earlier_release_still_applies_to_a_stage() -> None:
         path=TRACING,
         accepted_by="alice",
         accepted_at="2026-12-01T00:00:00Z",
-        declaration_digest=_hash_scope(record, "d1", TRACING),
+        declaration_hash=_hash_scope(record, "d1", TRACING),
     )
     assert not entry.is_redeclared(record)
 

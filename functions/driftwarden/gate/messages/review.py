@@ -63,7 +63,7 @@ def build_review(
         "fullPlan": links.document.console_url,
     }
     if masked_values.key:
-        review["maskedValues"] = masked_values.model_dump(mode="json")
+        review["maskedValues"] = masked_values.model_dump(mode="json", by_alias=True)
     return review
 
 

@@ -157,7 +157,7 @@ class _RemovalPlanner:
                 mask_physical_id(self.record, self.context.siblings)
             ),
             items=sort_by_severity(items),
-            live_digest=compute_live_hash(self.record, self.baseline, self.live, self.context),
+            live_hash=compute_live_hash(self.record, self.baseline, self.live, self.context),
         )
         return ResolvedRemoval(removal=removal, edits=edits, risks=risks)
 

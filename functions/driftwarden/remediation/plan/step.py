@@ -191,7 +191,7 @@ class StepPlanner:
             left_alone=self._redact_all(desired.possible_defaults),
             kept=self._redact_all(map(format_path, kept)),
             warnings=self._redact_all((*self._iter_warnings(reverted, desired, complete.desired), *warnings)),
-            live_digest=compute_live_hash(self.record, self.baseline, self.live, self.context),
+            live_hash=compute_live_hash(self.record, self.baseline, self.live, self.context),
         )
         return ResolvedStep(step=step, desired=desired, risks=risks)
 

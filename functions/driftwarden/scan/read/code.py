@@ -111,11 +111,11 @@ class InlineMatch(NamedTuple):
     """A package whose only source file is the template's inline code.
 
     Attributes:
-        files_digest: A hash of all files in the package.
+        files_hash: A hash of all files in the package.
         skipped_files: The names of the helper files, which were not compared.
     """
 
-    files_digest: str
+    files_hash: str
     skipped_files: list[str]
 
 
@@ -138,7 +138,7 @@ def match_inline_code(package: bytes, text: str) -> InlineMatch | None:
     if sources != [expected]:
         return None
     return InlineMatch(
-        files_digest=hashlib.sha256(repr(files).encode()).hexdigest(),
+        files_hash=hashlib.sha256(repr(files).encode()).hexdigest(),
         skipped_files=[name for name, _ in files if _HELPER_FILE.fullmatch(name)],
     )
 

@@ -159,10 +159,10 @@ def _check_inline(access: ReadAccess, check: CodeCheck, text: str, function: Map
             raise ValueUnavailable("Lambda returned no link to the package")
         match = match_inline_code(download_package(access, url, live), text)
 
-    if match and check.files_digest in ("", match.files_digest):
+    if match and check.files_hash in ("", match.files_hash):
         update = {
             "expected_hash": live,
-            "files_digest": match.files_digest,
+            "files_hash": match.files_hash,
             "skipped_files": match.skipped_files[:_MAX_SKIPPED],
         }
         check = check.model_copy(update=update)

@@ -118,4 +118,4 @@ class ExpectedValuesBuilder:
 
 def create_snapshot(now: str) -> ResourceSnapshot:
     """Return a snapshot without values."""
-    return ResourceSnapshot(captured_at=now, values={})
+    return ResourceSnapshot(first_read_at=now, values={})

@@ -126,7 +126,7 @@ class ReadComparison:
         """Mark absorbed edits, and add the changes since the snapshot that the scan does not report yet."""
         deployment = self._expected.deployment
         encoder = self._expected.encoder
-        since = self._expected.snapshot.captured_at
+        since = self._expected.snapshot.first_read_at
         open_paths = self._findings.list_open_paths(result)
         differences = [
             mark_absorbed(item, deployment, open_paths, since, encoder) for item in result.differences

@@ -242,7 +242,7 @@ def test_hash_of_a_value_that_was_not_read_is_kept() -> None:
 
 
 def test_pending_side_effect_survives_a_new_read_format() -> None:
-    change = OpenFinding(path=("Setting",), digests=())
+    change = OpenFinding(path=("Setting",), hashes=())
     effects = SideEffects(since=NOW, seen_at=NOW, operations=(), changes=(change,))
     stored = change_deployment(read_formats={"Setting": 9})
     scan = Scan({}, {"Setting": 2})

@@ -31,12 +31,12 @@ class ReviewedFinding(NamedTuple):
 
     Attributes:
         value_hash: The keyed hash of its live value, if it has one.
-        declaration_digest: Of what the template declares at its path. The acceptance ends when it changes.
+        declaration_hash: Of what the template declares at its path. The acceptance ends when it changes.
     """
 
     finding: Finding
     value_hash: str
-    declaration_digest: str
+    declaration_hash: str
     stack_arn: str
 
 
@@ -67,13 +67,13 @@ def _read_reported_finding(
     """Combine the values in the last report with the hashes in the finding history."""
     finding = stored.finding
     report = stored.report
-    declaration_digest = ""
+    declaration_hash = ""
     if tracked.evidence.expectation:
-        declaration_digest = tracked.evidence.expectation.acceptance_scope
+        declaration_hash = tracked.evidence.expectation.acceptance_scope
     if not (finding and report and report.state):
         raise _build_outdated_report_error(session, stored.stack)
     # The user reviews the report's value, so it must be the one that the history has.
-    if not (declaration_digest and has_redacted_value(tracked.digest, finding)):
+    if not (declaration_hash and has_redacted_value(tracked.digest, finding)):
         raise _build_outdated_report_error(session, stored.stack)
     # All masked values look alike, so without an alert the user cannot know that this is a new one.
     if finding.is_masked and _has_unsent_change(stored.history, tracked):
@@ -84,7 +84,7 @@ def _read_reported_finding(
     value_hash = ""
     if tracked.evidence.observation:
         value_hash = tracked.evidence.observation.hash
-    return ReviewedFinding(finding, value_hash, declaration_digest, report.state.stack_arn)
+    return ReviewedFinding(finding, value_hash, declaration_hash, report.state.stack_arn)
 
 
 def _has_unsent_change(history: FindingHistory | None, tracked: TrackedFinding) -> bool:
@@ -115,5 +115,5 @@ def _scan_for_finding(
     settings = add_snapshots(source, settings, reports)
     (report,) = scan_stacks([state], source.clients, settings=settings, redactor=source.redactor)
     (finding,) = select_findings([finding_id], report.findings)
-    declaration_digest = hash_scope(state.records[finding.logical_id], finding.path)
-    return ReviewedFinding(finding, finding.value_hash, declaration_digest, state.origin.stack_arn)
+    declaration_hash = hash_scope(state.records[finding.logical_id], finding.path)
+    return ReviewedFinding(finding, finding.value_hash, declaration_hash, state.origin.stack_arn)

@@ -69,7 +69,7 @@ class _AcceptCommand:
     reports: ReportBucket | None
 
     def accept(self, control: ControlStore) -> int:
-        finding, value_hash, declaration_digest, stack_arn = load_for_review(
+        finding, value_hash, declaration_hash, stack_arn = load_for_review(
             self.session, self.reports, self.stored, self.options.finding_id
         )
         if finding.suppression:
@@ -96,7 +96,7 @@ class _AcceptCommand:
 
         text = self.session.redactor.sanitize_text(self.options.reason)
         entry = build_entry(
-            finding, value_hash, declaration_digest, accepted_by=self.session.clients.caller_arn, reason=text
+            finding, value_hash, declaration_hash, accepted_by=self.session.clients.caller_arn, reason=text
         )
         control.add_acceptances(stack.ref, stack_arn, {finding.logical_id: [entry]})
         if stack.ref.is_placeholder:

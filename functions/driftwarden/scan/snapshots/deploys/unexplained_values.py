@@ -68,7 +68,7 @@ class UnexplainedValueFinder:
         old = self.old.undeclared_values
         new = self.new.undeclared_values
         paths = [path for path in iter_differing_paths(old, new, ()) if get_value(old, path) != MASK]
-        if self.old.captured_by == self.new.captured_by:
+        if self.old.read_by == self.new.read_by:
             return paths
 
         # One read is cdkd's and the other the scanner's, so their formats and fields can differ. Keep only
@@ -88,10 +88,10 @@ class UnexplainedValueFinder:
 
         Someone may have removed them. The new capture alone would suggest that AWS never returns them.
         """
-        if self.old.captured_by != "cdkd":
+        if self.old.read_by != "cdkd":
             return []
         record = self._record
-        paths = [*self.open_paths, *((name,) for name in self.old.captured_names)]
+        paths = [*self.open_paths, *((name,) for name in self.old.baseline_names)]
         declared = [path for path in paths if get_value(record.properties, path) is not ABSENT]
         return [path for path in declared if get_value(record.baseline, path) is ABSENT]
 

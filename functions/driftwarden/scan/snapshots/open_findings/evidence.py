@@ -216,7 +216,7 @@ class EvidenceBuilder:
         may_be_absorbed = item.kind in (Kind.MODIFIED, Kind.UNDECLARED) or item.seen_as_drift
         if may_be_absorbed:
             summary = record_open_finding(masked_path, item, self._get_encoder(result))
-            seen = replace(seen, parts=summary.digests, expected=summary.expected)
+            seen = replace(seen, parts=summary.hashes, expected=summary.expected)
         return seen
 
     def _find_regrouped(

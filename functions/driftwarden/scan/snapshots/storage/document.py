@@ -59,10 +59,10 @@ class DeploymentSnapshot(DeployStamp):
             path.
         declared_fields: How often the template sets each field (see `values/template_change.py`).
         undeclared_values: The trusted values after the deploy (see `values/undeclared_values.py`).
-        captured_by: `cdkd` if the state has a capture, or else `scanner`.
+        read_by: `cdkd` if the state has a capture, or else `scanner`.
         schema_date: The date of the bundled schemas when the values were read.
         read_formats: The type's format numbers at that time (see `ResourceType`).
-        captured_names: The declared properties that the baseline contained.
+        baseline_names: The declared properties that the baseline contained.
         absorbed_paths: Where cdkd's capture differs from `undeclared_values` without a template change.
         ended_acceptances: Ids of the acceptances that ended. No rollback or repeated edit revives them.
     """
@@ -70,10 +70,10 @@ class DeploymentSnapshot(DeployStamp):
     parts: dict[str, str] = Field(default={})
     declared_fields: dict[str, int] = Field(default={})
     undeclared_values: Annotated[dict[str, Any] | None, Field(alias="observed")]
-    captured_by: str = ""
+    read_by: Annotated[str, Field(alias="capturedBy")] = ""
     schema_date: date = date.min
     read_formats: dict[str, int] = Field(default={})
-    captured_names: tuple[str, ...] = ()
+    baseline_names: Annotated[tuple[str, ...], Field(alias="capturedNames")] = ()
     absorbed_paths: tuple[StoredPath, ...] = ()
     ended_acceptances: tuple[str, ...] = ()
 
@@ -82,12 +82,12 @@ class OpenFinding(LenientModel):
     """A difference that a scan reported.
 
     Attributes:
-        digests: Of the redacted live value or, for a list, of each unexpected element.
+        hashes: Of the redacted live value or, for a list, of each unexpected element.
         expected: The expected value if it is a scalar and no secret, otherwise None.
     """
 
     path: StoredPath
-    digests: tuple[str, ...]
+    hashes: Annotated[tuple[str, ...], Field(alias="digests")]
     expected: Any = None
 
 
@@ -192,7 +192,7 @@ class ResourceSnapshot(LenientModel):
     """The expected values of one resource. Secrets are stored as HMACs.
 
     Attributes:
-        captured_at: When the resource was first read (ISO 8601, UTC).
+        first_read_at: When the resource was first read (ISO 8601, UTC).
         values: Always empty. The command of release 0.6.0 rejects a snapshot without this field.
         unresolved: The hashes of hidden values (see `hidden/changes.py`), by the hash of their path.
         foreign_policies: The hashes of other stacks' policies (see `hidden/policies.py`), keyed the same way.
@@ -210,7 +210,7 @@ class ResourceSnapshot(LenientModel):
         key_id: Names the inherited key of its hashes. Empty for the stack's own key.
     """
 
-    captured_at: str = Field(pattern=r"^\d{4}-[\d:TZ-]+$")
+    first_read_at: Annotated[str, Field(alias="capturedAt", pattern=r"^\d{4}-[\d:TZ-]+$")]
     values: dict[str, Any]
     deployment: DeploymentSnapshot | None = None
     side_effects: SideEffects | None = None

@@ -78,16 +78,16 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
         # Cloud Control omits some declared settings, so only an earlier capture shows that one was removed.
         undeclared |= {name: value for name, value in captured.items() if isinstance(value, Mapping)}
 
-    captured_by = "scanner" if record.cdkd_capture is None else "cdkd"
+    read_by = "scanner" if record.cdkd_capture is None else "cdkd"
     return DeploymentSnapshot(
         **stamp.model_dump(),
         parts=parts,
         declared_fields=count_declared_fields(record),
         undeclared_values=encoder.encode({**read, **undeclared}),
-        captured_by=captured_by,
+        read_by=read_by,
         schema_date=get_schema_date(),
         read_formats=get_read_formats(record),
-        captured_names=tuple(name for name in declarations if name in record.baseline),
+        baseline_names=tuple(name for name in declarations if name in record.baseline),
     )
 
 

@@ -32,7 +32,7 @@ def record_open_finding(path: Path, difference: Difference, encoder: ValueEncode
     is_scalar = type(expected) in (str, int, float, bool)
     if not is_scalar or expected != mask_value(difference.path, expected, encoder.baseline, encoder.record):
         expected = None
-    return OpenFinding(path=path, digests=hashes, expected=expected)
+    return OpenFinding(path=path, hashes=hashes, expected=expected)
 
 
 def exclude_open_finding(finding: OpenFinding, after_deploy: Any, encoder: ValueEncoder) -> Any:
@@ -49,11 +49,11 @@ def exclude_open_finding(finding: OpenFinding, after_deploy: Any, encoder: Value
     path = finding.path
     if isinstance(after_deploy, list):
         return [
-            item for item in after_deploy if encoder.hash_without_secrets(path, [item]) not in finding.digests
+            item for item in after_deploy if encoder.hash_without_secrets(path, [item]) not in finding.hashes
         ]
     record = encoder.record
     value = get_element(record.resource_type, record.baseline, path)
-    if encoder.hash_without_secrets(path, value) not in finding.digests:
+    if encoder.hash_without_secrets(path, value) not in finding.hashes:
         return after_deploy
 
     # The read has the reported value, so find another one to expect.
@@ -83,7 +83,7 @@ def restore_open_elements(
     elements and regains the earlier ones.
     """
     if not isinstance(after_deploy, list):
-        if encoder.hash_without_secrets(finding.path, after_deploy) in finding.digests:
+        if encoder.hash_without_secrets(finding.path, after_deploy) in finding.hashes:
             return earlier
         return after_deploy
     kept = exclude_open_finding(finding, after_deploy, encoder)

@@ -56,7 +56,7 @@ def describe(observed: Any = None, **fields: Any) -> DeploymentSnapshot:
 
 
 def wrap(deployment: DeploymentSnapshot | None = None, **fields: Any) -> ResourceSnapshot:
-    return ResourceSnapshot(captured_at=NOW, values={}, deployment=deployment, **fields)
+    return ResourceSnapshot(first_read_at=NOW, values={}, deployment=deployment, **fields)
 
 
 def get_undeclared_values(snapshot: ResourceSnapshot) -> Any:
@@ -112,7 +112,7 @@ class TestStamps:
 
     def test_only_the_names_that_cdkd_captured_are_recorded(self) -> None:
         record = build_record({"A": 1, "B": 1}, cdkd_capture={"A": 1})
-        assert Scan(record, {"A": 1}).describe_deployment().captured_names == ("A",)
+        assert Scan(record, {"A": 1}).describe_deployment().baseline_names == ("A",)
 
     @pytest.mark.parametrize(
         ("fields", "marks"),
