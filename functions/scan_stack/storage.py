@@ -16,6 +16,7 @@ from driftwarden.findings.storage.scan_lease import UnsavedUpdates
 from driftwarden.findings.storage.store import StoredRecord, locate_history
 from driftwarden.findings.tracking.destroyed import detect_destroyed
 from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.moves import list_previously_suppressed
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.updates import mark_delivered
 from driftwarden.reports.document import Notice, ScanReport
@@ -119,7 +120,7 @@ def _prepare_history_update(
         if comparison.owner is not None:
             owner = redactor.sanitize_text(comparison.owner)
         after = after.model_copy(update={"nested": sorted({*after.nested, *nested}), "owner": owner})
-        return queue_events(after, history.suppressed)
+        return queue_events(after, list_previously_suppressed(history, evidence.document))
 
     return update
 

@@ -154,6 +154,20 @@ class TestLayers:
         assert get_path(BACKDOOR) in list_new_paths(functions.scan(Api=[AGENT, TRACER, BACKDOOR]))
 
     @pytest.mark.parametrize("verb", ["accept", "ignore"])
+    def test_log_says_that_a_hidden_list_continues(self, functions: Functions, verb: str) -> None:
+        with report_whole_lists():
+            functions.scan(Api=[AGENT, TRACER])
+            run(verb, get_id("Api", "Layers"), "--reason", "a vendor", "--yes")
+            functions.scan()
+        functions.scan()
+
+        logs = [body for key, body in functions.account.objects.items() if key.startswith("events/scan/")]
+        events = [json.loads(line) for body in logs for line in body.splitlines()]
+
+        ends = [event["reason"] for event in events if event["event"] == "ended"]
+        assert ends == ["it continues on Function under another id"]
+
+    @pytest.mark.parametrize("verb", ["accept", "ignore"])
     def test_answer_for_the_whole_list_can_be_withdrawn(self, functions: Functions, verb: str) -> None:
         with report_whole_lists():
             functions.scan(Api=[AGENT, TRACER])

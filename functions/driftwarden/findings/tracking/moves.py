@@ -37,8 +37,7 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
             continue
         new, *others = (_move(old, finding, document) for finding in reported[old.key])
         moved[new.key] = new
-        note = f"it continues on {new.logical_id} under another id"
-        findings[old.key] = close_continued(old, note, document.finished_at)
+        findings[old.key] = _close_moved(old, new.logical_id, document)
         for other in others:
             revisions = replace(other.revisions, id=hash_shown_value([other.key, old.revisions.id])[:12])
             moved[other.key] = replace(other, revisions=revisions)
@@ -65,6 +64,22 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
         "sent": sent,
     }
     return history.model_copy(update=update)
+
+
+def list_previously_suppressed(history: FindingHistory, document: ScanReport) -> list[TrackedFinding]:
+    """Return the history's suppressed findings for the log. One that the report continues is closed."""
+    reported = _index_by_previous_key(history, document)
+    findings = []
+    for old in history.suppressed:
+        if old.key in reported:
+            findings.append(_close_moved(old, reported[old.key][0].logical_id, document))
+        else:
+            findings.append(old)
+    return findings
+
+
+def _close_moved(finding: TrackedFinding, logical_id: str, document: ScanReport) -> TrackedFinding:
+    return close_continued(finding, f"it continues on {logical_id} under another id", document.finished_at)
 
 
 def _copy_last_alerts(sent: SentRecord, source_id: str, target_id: str) -> SentRecord:
