@@ -17,7 +17,7 @@ from driftwarden.findings.storage.store import locate_history
 from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding
 from driftwarden.notifications.digest.queue import ChangeBatch
-from driftwarden.notifications.digest.state import DigestState
+from driftwarden.notifications.digest.state import BatchPart, DigestState
 from driftwarden.reports.storage.keys import (
     DIGEST_QUEUE,
     HISTORIES,
@@ -69,7 +69,7 @@ class DigestCollector:
         self._members: dict[StackId, _Routing] = {}
         self._has_all_members = True
         self._seen_changes: dict[StackId, set[str]] = defaultdict(set)
-        # For a stack that is no longer watched, and for an object that belongs to no stack.
+        # For a stack of a fleet without an inventory, and for an object that belongs to no stack.
         self._default_routing = _Routing(uses_chat=bool(environment.chat_topic_arn))
 
     def collect(self) -> None:
@@ -108,7 +108,7 @@ class DigestCollector:
                 # No later read can succeed, so it is deleted once it was named. S3 keeps its version.
                 self.batch_keys[batch_id] = key
                 for recipient in self._select_recipients(self._default_routing):
-                    self.digests[recipient].batches.add(batch_id)
+                    self.digests[recipient].parts.add(BatchPart(batch_id))
 
     def _add_batch(self, batch_id: str, batch: ChangeBatch) -> None:
         for change in batch.changes:
@@ -117,11 +117,13 @@ class DigestCollector:
             if change.id in seen:
                 continue
             seen.add(change.id)
-            routing = self._find_routing(entry.stack) or self._default_routing
-            for recipient in self._select_recipients(routing, change.owner):
+            # The change goes where its alert would have gone.
+            routing = _Routing(self._default_routing.uses_chat and not change.skips_chat, change.owner)
+            part = BatchPart(batch_id, change.owner)
+            for recipient in self._select_recipients(routing):
                 digest = self.digests[recipient]
-                digest.batches.add(batch_id)
-                if batch_id not in self._received.get(recipient.name, ()):
+                digest.parts.add(part)
+                if part.name not in self._received.get(recipient.name, ()):
                     digest.add(key, entry)
 
     def _collect_open_findings(self) -> None:

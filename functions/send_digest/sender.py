@@ -55,7 +55,8 @@ class DigestSender:
         """Delete the objects of the queue that no recipient waits for. `batch_keys` has their keys by id."""
         waiting: set[str] = set()
         for recipient, digest in self._digests.items():
-            waiting |= digest.batches.difference(self._store.state.get_recipient(recipient.name).batches)
+            received = set(self._store.state.get_recipient(recipient.name).batches)
+            waiting.update(part.batch_id for part in digest.parts if part.name not in received)
         map_concurrently(self._delete, [key for name, key in batch_keys.items() if name not in waiting])
 
     def _delete(self, key: str) -> None:
@@ -88,7 +89,7 @@ class DigestSender:
         except Exception:
             store.release(recipient.name)
             raise
-        store.record_delivery(recipient.name, digest.batches)
+        store.record_delivery(recipient.name, [part.name for part in digest.parts])
 
     def _publish(self, recipient: Recipient, message: DigestMessage) -> None:
         environment = self._environment

@@ -87,7 +87,7 @@ def deliver(
         unsaved_incidents[name] = unsaved_incidents[name].merge(published.received_incidents[name])
     ended_members = publisher.close_incidents(decision.ended_members, opened_incidents)
 
-    decision, unqueued_stacks = _queue_deferred(stored.bucket, decision, errors)
+    decision, unqueued_stacks = _queue_deferred(stored.bucket, decision, context, errors)
 
     saver = DeliverySaver(stored, decision, published, errors)
     unsaved_stacks = saver.save_histories(context, unsaved_incidents)
@@ -106,11 +106,11 @@ def deliver(
 
 
 def _queue_deferred(
-    bucket: ReportBucket, decision: DeliveryPlan, errors: ErrorLog
+    bucket: ReportBucket, decision: DeliveryPlan, context: SenderContext, errors: ErrorLog
 ) -> tuple[DeliveryPlan, set[StackId]]:
     """Queue the updates for the digest. If that fails, return them as held, with their stacks."""
     try:
-        _queue_updates(bucket, decision.deferred)
+        _queue_updates(bucket, decision.deferred, skips_chat=Route.CHAT not in context.topics)
     except Exception as error:
         errors.add_publish_error(error)
         stacks = {update.stack for update in decision.deferred if update.stack}
@@ -148,15 +148,15 @@ def _complete_situation(
     return replace(situation, loaded_stacks={None})
 
 
-def _queue_updates(bucket: ReportBucket, updates: Sequence[Update]) -> None:
-    """Store the changes of the updates for the topic. The digest sends them to chat too.
+def _queue_updates(bucket: ReportBucket, updates: Sequence[Update], *, skips_chat: bool) -> None:
+    """Store the changes of the updates for the topic. The digest sends them to any chat too.
 
     Raises:
         PublishError: s3:PutObject failed.
     """
     deleted = {update.stack for update in updates if update.cause.kind == "destroyed"}
     changes = chain.from_iterable(
-        _iter_changes(update, is_deleted=update.stack in deleted)
+        _iter_changes(update, is_deleted=update.stack in deleted, skips_chat=skips_chat)
         for update in updates
         if update.route is Route.TOPIC
     )
@@ -164,7 +164,7 @@ def _queue_updates(bucket: ReportBucket, updates: Sequence[Update]) -> None:
         queue_changes(bucket, batch)
 
 
-def _iter_changes(update: Update, *, is_deleted: bool) -> Iterator[QueuedChange]:
+def _iter_changes(update: Update, *, is_deleted: bool, skips_chat: bool) -> Iterator[QueuedChange]:
     stack = update.stack
     if stack is None:
         return
@@ -175,6 +175,7 @@ def _iter_changes(update: Update, *, is_deleted: bool) -> Iterator[QueuedChange]
         stack=stack.name,
         source=stack.source,
         owner=update.owner,
+        skips_chat=skips_chat,
     )
     changes = update.changes
     if changes is None:

@@ -16,7 +16,7 @@ from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.watched_stack import HISTORY, WatchedStack
-from tests.support.notifications.digests import build_change, read_full_digest, run_digest
+from tests.support.notifications.digests import CONTEXT, build_change, read_full_digest, run_digest
 
 DAYS = [datetime(2026, 3, 2, 8, tzinfo=UTC) + timedelta(days=number) for number in range(15)]
 CHAT = f"arn:aws:sns:us-east-1:{ACCOUNT}:chat"
@@ -39,6 +39,12 @@ def list_queue(shop: WatchedStack) -> list[str]:
 def open_port(shop: WatchedStack) -> None:
     shop.live["Ssh"] = 1
     shop.scan()
+
+
+def scan(shop: WatchedStack) -> None:
+    """Scan as a schedule does. `WatchedStack.scan` cannot parse a chat message."""
+    request = {"stack": "Shop", "region": "us-east-1", "source": "cdkd"}
+    shop.handlers.scan(request | {"scheduledTime": datetime.now(UTC).isoformat()}, CONTEXT)
 
 
 def fail_topic(patch: pytest.MonkeyPatch, shop: WatchedStack, topic: str, error: BaseException) -> None:
@@ -145,7 +151,7 @@ def test_only_members_of_a_fleet_are_listed(shop: WatchedStack, field: str, coun
 
 
 def test_nested_stack_has_the_chat_setting_of_its_listed_parent(shop: WatchedStack) -> None:
-    enqueue(build_change(stack="Shop~Queues"))
+    shop.objects[HISTORY.replace("Shop", "Shop~Queues")] = b"{"
     settings = json.dumps({"stacks": {f"{ACCOUNT}/us-east-1/Shop": False}, "owners": []})
 
     (digest,) = run_digest(shop, DAYS[0], DIGEST_SETTINGS=settings, CHAT_TOPIC_ARN=CHAT)
@@ -172,6 +178,43 @@ def test_owners_without_a_topic_share_one_digest(shop: WatchedStack) -> None:
     assert (web["topic"], web["stacks"][0]["names"]) == ("of-web", ["web"])
     assert (shared["topic"], shared["stacks"][0]["names"]) == ("alerts", ["data", "ops"])
     assert "set 3 times" in chat["content"]["description"]
+
+
+def test_waiting_changes_of_a_removed_owner_go_to_the_shared_topic(shop: WatchedStack) -> None:
+    enqueue(build_change(stack="Web", owner="web"), build_change(stack="Billing"))
+    shop.empty_topics = {"of-web"}
+    settings = json.dumps({"stacks": {}, "owners": ["web"]})
+    assert len(run_digest(shop, DAYS[0], DIGEST_SETTINGS=settings, OWNER_TOPICS="of-")) == 1
+
+    (digest,) = run_digest(shop, DAYS[1])
+
+    assert digest["stacks"][0]["names"] == ["Web"]
+    assert not list_queue(shop)
+
+
+def test_change_goes_to_the_topic_of_its_alert(shop: WatchedStack) -> None:
+    """If a stack's tag names an owner without a topic, the fleet's default owner gets no alerts."""
+    member = {"account": ACCOUNT, "region": "us-east-1", "stack": "Shop", "roleArn": "", "statePrefix": ""}
+    shop.objects[INVENTORY] = json.dumps({"fleet": "all", "members": [member | {"owner": "web"}]}).encode()
+    enqueue(build_change(owner=""))
+
+    (digest,) = run_digest(shop, DAYS[0], OWNER_TOPICS="of-")
+
+    assert digest["topic"] == "alerts"
+
+
+@pytest.mark.parametrize("topics", [["alerts"], ["alerts", "chat"]])
+def test_change_of_an_unwatched_stack_goes_to_chat_only_if_its_alerts_did(
+    shop: WatchedStack, monkeypatch: pytest.MonkeyPatch, topics: list[str]
+) -> None:
+    if "chat" in topics:
+        monkeypatch.setenv("CHAT_TOPIC_ARN", CHAT)
+    for timeout in (30, 60, 90):
+        shop.live["Queue"] = timeout
+        scan(shop)
+    del shop.objects[HISTORY]
+
+    assert [digest["topic"] for digest in run_digest(shop, CHAT_TOPIC_ARN=CHAT)] == topics
 
 
 def test_change_after_the_digest_waits_for_the_next_day(shop: WatchedStack) -> None:

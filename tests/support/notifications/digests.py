@@ -24,6 +24,7 @@ CONTEXT: Any = SimpleNamespace(
     memory_limit_in_mb=512,
     invoked_function_arn=f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:digest",
     aws_request_id="digest",
+    get_remaining_time_in_millis=lambda: 900_000,
 )
 
 

@@ -12,6 +12,7 @@ from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.notifications.alert.model import DigestAction
 from driftwarden.notifications.digest.queue import QueuedChange
+from driftwarden.notifications.digest.state import BatchPart
 
 UNKNOWN_AUTHOR: Final = "an unknown author"
 
@@ -77,13 +78,13 @@ class Digest:
 
     Attributes:
         unreadable: A sentence about each object that could not be read.
-        batches: The ids of the queue's objects that concern it, including those that it has received.
+        parts: The parts of the queue that concern it, including those that it has received.
         is_covered_by_chat: Whether chat gets all of it too.
     """
 
     lines: dict[LineKey, Line] = field(default_factory=dict)
     unreadable: list[str] = field(default_factory=list)
-    batches: set[str] = field(default_factory=set)
+    parts: set[BatchPart] = field(default_factory=set)
     is_covered_by_chat: bool = True
 
     @property

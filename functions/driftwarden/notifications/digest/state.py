@@ -6,7 +6,7 @@ between the two therefore causes no second digest that day, and the next day's h
 
 from collections.abc import Callable, Collection
 from datetime import date, timedelta
-from typing import Annotated, Final, Literal
+from typing import Annotated, Final, Literal, NamedTuple
 from uuid import uuid4
 
 from pydantic import AfterValidator, Field
@@ -25,13 +25,28 @@ _WEEK: Final = timedelta(days=7)
 _Day = Annotated[str, AfterValidator(lambda text: date.fromisoformat(text).isoformat())]
 
 
+class BatchPart(NamedTuple):
+    """One owner's changes in one object of the queue.
+
+    A recipient that has one part may still need another, for example after an owner's topic was removed.
+    """
+
+    batch_id: str
+    owner: str = ""
+
+    @property
+    def name(self) -> str:
+        """The stored form."""
+        return f"{self.batch_id} {self.owner}".removesuffix(" ")
+
+
 class RecipientRecord(LenientModel):
     """The deliveries to one topic, or to chat.
 
     Attributes:
         claimed_on: The last day on which a digest may have been published.
         claimed_by: Identifies the invocation that claimed that day.
-        batches: The ids of the queue's objects that it has received.
+        batches: The names of the parts of the queue that it has received (see `BatchPart`).
     """
 
     claimed_on: _Day | None = None
@@ -116,7 +131,7 @@ class DigestStateStore:
         self._update(lambda state: state.update_recipient(recipient, claimed_on=None))
 
     def record_delivery(self, recipient: str, batches: Collection[str]) -> None:
-        """Record that a recipient has these objects of the queue, and any weekly list that was due."""
+        """Record that a recipient has these parts of the queue, and any weekly list that was due."""
 
         def record(state: DigestState) -> DigestState:
             due = [name for name in state.weekly_due if name != recipient]
