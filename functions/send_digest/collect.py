@@ -58,16 +58,19 @@ class DigestCollector:
 
     Attributes:
         batch_keys: The keys of the queue's objects that may be deleted once they are delivered, by id.
+        unreadable: A sentence about each object that could not be read.
     """
 
     def __init__(self, environment: DigestEnvironment, state: DigestState) -> None:
         self.digests: dict[Recipient, Digest] = defaultdict(Digest)
         self.batch_keys: dict[str, str] = {}
+        self.unreadable: list[str] = []
         self._environment = environment
         self._bucket = environment.bucket
         self._received = {name: set(record.batches) for name, record in state.recipients.items()}
         self._members: dict[StackId, _Routing] = {}
         self._has_all_members = True
+        self._scanned: set[StackId] = set()
         self._seen_changes: dict[StackId, set[str]] = defaultdict(set)
         # For a stack of a fleet without an inventory, and for an object that belongs to no stack.
         self._default_routing = _Routing(uses_chat=bool(environment.chat_topic_arn))
@@ -78,9 +81,14 @@ class DigestCollector:
         self._collect_changes()
         self._collect_open_findings()
 
+    def list_stacks(self) -> set[StackId]:
+        """Return the stacks that are watched, or have a queued change."""
+        return self._scanned.union(self._seen_changes)
+
     def add_unreadable(self, key: str, reason: str, routing: _Routing | None = None) -> None:
         """Name an object in the digests that may lack something because of it."""
         sentence = log_error(f"Not included: {format_s3_uri(self._bucket.name, key)} {reason}")
+        self.unreadable.append(sentence)
         for recipient in self._select_recipients(routing or self._default_routing):
             self.digests[recipient].unreadable.append(sentence)
 
@@ -133,6 +141,7 @@ class DigestCollector:
             # Without a fleet's inventory, any stack may be watched.
             if self._find_routing(stack) or not self._has_all_members
         }
+        self._scanned.update(stacks.values())
         for key, history in self._load_all(list(stacks), FindingHistory):
             stack = stacks[key]
             routing = self._find_routing(stack) or self._default_routing

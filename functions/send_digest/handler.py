@@ -11,6 +11,7 @@ from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import JsonModel
+from driftwarden.notifications.digest.lines import label_stacks
 from driftwarden.notifications.digest.state import DigestStateStore
 from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
 from runtime.environment import format_validation_error
@@ -58,11 +59,13 @@ def _send_digests(event: object) -> dict[str, Any]:
         collector.add_unreadable(DIGEST_STATE_KEY, "was corrupt, so this digest may repeat changes.")
     collector.collect()
 
-    sender = DigestSender(environment, store, collector.digests)
+    sender = DigestSender(environment, store, collector.digests, label_stacks(collector.list_stacks()))
     sender.send_all()
     sender.delete_delivered(collector.batch_keys)
 
-    problems = truncate_list([*sender.errors, *sender.missing_subscribers], _MAX_PROBLEMS)
+    problems = truncate_list(
+        [*sender.errors, *sender.missing_subscribers, *collector.unreadable], _MAX_PROBLEMS
+    )
     store.record_end(format_timestamp(now), problems)
     if sender.missing_subscribers:
         emit_deployment_metric("AlertsWithoutSubscriber", environment.deployment)

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import NoSubscriber, PublishError
+from driftwarden.core.model import StackId
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.digest.document import DigestMessage
 from driftwarden.notifications.digest.lines import Digest
@@ -28,7 +29,11 @@ class DigestSender:
     """
 
     def __init__(
-        self, environment: DigestEnvironment, store: DigestStateStore, digests: Mapping[Recipient, Digest]
+        self,
+        environment: DigestEnvironment,
+        store: DigestStateStore,
+        digests: Mapping[Recipient, Digest],
+        labels: Mapping[StackId, str],
     ) -> None:
         self.sent_count = 0
         self.errors: list[str] = []
@@ -37,6 +42,7 @@ class DigestSender:
         self._bucket = environment.bucket
         self._store = store
         self._digests = digests
+        self._labels = labels
 
     def send_all(self) -> None:
         """Publish the digests that are due. Raises `PublishError` if the state cannot be saved at first."""
@@ -74,6 +80,7 @@ class DigestSender:
             deployment=self._environment.deployment,
             owner=recipient.owner,
             lines=lines,
+            labels=self._labels,
             unreadable=digest.unreadable,
             has_drift=digest.has_open_findings,
             page=self._bucket.get_location(build_digest_page_key(store.day.isoformat(), recipient.name)),

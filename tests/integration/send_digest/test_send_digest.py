@@ -12,9 +12,11 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.notifications.digest.queue import QueuedChange, queue_changes
+from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
+from tests.support.memory.tool_estate import ToolEstate
 from tests.support.memory.watched_stack import HISTORY, WatchedStack
 from tests.support.notifications.digests import CONTEXT, build_change, read_full_digest, run_digest
 
@@ -97,12 +99,51 @@ def test_names_a_permission_set_without_its_suffix(shop: WatchedStack) -> None:
         ("DelaySeconds changed from 1 to 9", "00:15 (from 1 to 9)"),
         ("it is slow (DelaySeconds changed from 1 to 9)", "00:15 (from 1 to 9)"),
         ("it is slow (DelaySeconds changed)", "00:15"),
+        ("DelaySeconds was set to 9", "00:15 (to 9)"),
     ],
 )
 def test_line_does_not_repeat_its_property(shop: WatchedStack, summary: str, ending: str) -> None:
     enqueue(build_change(summary=summary))
     (digest,) = run_digest(shop, DAYS[0])
     assert digest["text"].splitlines()[1].endswith(ending)
+
+
+def test_undo_is_not_called_a_change(shop: WatchedStack) -> None:
+    enqueue(build_change(action="undone", summary="the live value matches the expected value again"))
+    (digest,) = run_digest(shop, DAYS[0])
+    assert digest["subject"].endswith("DelaySeconds restored by role Tuner (Shop)")
+    assert digest["text"].splitlines()[1].endswith("undone once by role Tuner, Mar 01 00:15")
+
+
+@pytest.mark.parametrize(
+    ("place", "label"),
+    [
+        ({}, "Shop"),
+        ({"account": "111122223333"}, "Shop 111122223333"),
+        ({"region": "eu-west-1"}, "Shop eu-west-1"),
+        ({"account": "111122223333", "region": "eu-west-1"}, "Shop 111122223333 eu-west-1"),
+    ],
+)
+def test_tells_watched_stacks_of_one_name_apart(
+    shop: WatchedStack, place: dict[str, Any], label: str
+) -> None:
+    shop.scan()
+    enqueue(build_change(**place))
+    (digest,) = run_digest(shop, DAYS[0])
+    assert digest["subject"].endswith(f"({label})")
+    assert f" in {label}: " in digest["text"]
+
+
+def test_open_critical_findings_do_not_bury_the_changes(monkeypatch: pytest.MonkeyPatch) -> None:
+    estate = ToolEstate(monkeypatch)
+    estate.run_fleet()
+    enqueue(build_change())
+
+    (digest,) = run_digest(estate, DAYS[0])
+
+    before, _, after = digest["text"].partition("role Tuner")
+    assert (before.count("CRITICAL"), after.count("CRITICAL")) == (3, 12)
+    assert "an untrusted AWS account was added: 444455556666)" in before
 
 
 def test_link_has_the_lines_that_do_not_fit(shop: WatchedStack) -> None:
@@ -327,6 +368,7 @@ def test_unreadable_object_is_named_and_the_rest_is_sent(shop: WatchedStack, key
     (digest,) = run_digest(shop, DAYS[0])
 
     assert all(part in digest["text"] for part in (f"s3://reports/{key}", fault, "role Tuner"))
+    assert key in DigestState.parse(shop.objects[DIGEST_STATE_KEY]).problems[0], "doctor reports it"
     assert "planted-secret" not in str(digest) + read_full_digest(shop, digest)
     assert (key not in shop.objects) == (fault == "corrupt" and key.startswith(DIGEST_QUEUE))
 

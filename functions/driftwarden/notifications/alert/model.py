@@ -173,7 +173,9 @@ class AlertDigestLine(JsonModel):
     counts: dict[DigestAction, int]
     first_at: str = Field(description="When a scan saw the first of them.")
     last_at: str
-    stacks: list[_Name] = Field(description="The first names, of `stackCount`.")
+    stacks: list[_Name] = Field(
+        description="The first names, of `stackCount`. An ambiguous one has its account or region."
+    )
     stack_count: int
     finding_ids: list[_Name] = Field(description="The first ids, of `findingCount`.")
     finding_count: int

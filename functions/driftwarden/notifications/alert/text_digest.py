@@ -16,19 +16,24 @@ from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument
 
 _MAX_CHANGE_LINES: Final = 8
 _MAX_OPEN_LINES: Final = 15
+_MAX_LINES_BEFORE_CHANGES: Final = 3
+"""More open critical findings would push the day's news off a phone's screen."""
 _MAX_STACK_NAMES: Final = 2
 _MAX_PART_LENGTH: Final = 100
 _PERMISSION_SET_ROLE: Final = re.compile(rf"{IDENTITY_CENTER_PREFIX}(\S+)_[0-9a-f]{{16}}")
 
 
 def format_digest(document: AlertDocument) -> list[str]:
-    """List the open critical findings, the changes, and then the other open findings."""
+    """List the first open critical findings, the changes, and then the other open findings."""
     changes = [line for line in document.digest if "open" not in line.counts][:_MAX_CHANGE_LINES]
     still_open = [line for line in document.digest if "open" in line.counts][:_MAX_OPEN_LINES]
+    critical = [line for line in still_open if line.severity is SeverityLevel.CRITICAL]
+    if changes:
+        critical = critical[:_MAX_LINES_BEFORE_CHANGES]
     sections = {
-        "Critical and still open:": [line for line in still_open if line.severity is SeverityLevel.CRITICAL],
+        "Critical and still open:": critical,
         "Changes since the last digest (UTC):": changes,
-        "Still open:": [line for line in still_open if line.severity is not SeverityLevel.CRITICAL],
+        "Still open:": still_open[len(critical) :],
     }
     texts: list[str] = []
     for title, lines in sections.items():
@@ -69,9 +74,12 @@ def format_digest_line(line: AlertDigestLine) -> str:
 
 def _find_detail(line: AlertDigestLine) -> str:
     """Return what the summary adds to the property's name, such as `from 2 to 0`, unless it is critical."""
-    consequence, separator, values = line.summary.partition(f"{line.path} changed")
-    if not (line.path and separator) or line.severity is SeverityLevel.CRITICAL:
+    if set(line.counts) == {"undone"}:
+        return ""
+    parts = re.split(rf"{re.escape(line.path)} (?:changed|was set)", line.summary, maxsplit=1)
+    if not line.path or len(parts) == 1 or line.severity is SeverityLevel.CRITICAL:
         return line.summary
+    consequence, values = parts
     if not consequence:
         return values.strip(" ,")
     if consequence.endswith("(") and values.endswith(")"):

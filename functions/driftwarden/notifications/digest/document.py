@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from io import BytesIO
 from typing import Final
@@ -11,7 +11,7 @@ from typing import Final
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE
 from driftwarden.core.formatting.names import format_count, truncate_list
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.notifications.alert.build import list_stack_groups
 from driftwarden.notifications.alert.entries import EntryLists
@@ -38,6 +38,7 @@ class DigestMessage:
 
     Attributes:
         lines: Most severe first.
+        labels: How the lines name each stack (see `label_stacks`).
         unreadable: A sentence about each object that could not be read.
         has_drift: Whether any of the recipient's findings is open, even if no line has it.
         page: Where the result of `render_page` is stored.
@@ -46,6 +47,7 @@ class DigestMessage:
     deployment: str
     owner: str
     lines: Sequence[Line]
+    labels: Mapping[StackId, str]
     unreadable: Sequence[str]
     has_drift: bool
     page: ReportLocation
@@ -65,7 +67,7 @@ class DigestMessage:
         for sentence in self.unreadable:
             page.write(f"{sentence}\n".encode())
         for line in self.lines:
-            page.write(f"\n{format_digest_line(_describe_line(line))}\n".encode())
+            page.write(f"\n{format_digest_line(_describe_line(line, self.labels))}\n".encode())
             for entry in sorted(line.entries, key=lambda entry: entry.at):
                 page.write(f"  {entry.format()}\n".encode())
         return page.getvalue()
@@ -102,7 +104,7 @@ class DigestMessage:
             updates=Counter(entry.action for entry in entries if entry.action != "open"),
             severities=Counter(entry.severity for entry in entries),
             causes=[],
-            digest=[_describe_line(line) for line in shown],
+            digest=[_describe_line(line, self.labels) for line in shown],
             notes=truncate_list(self.unreadable, _MAX_UNREADABLE),
             next_steps=[f"Open findings: {format_cli_command(self.deployment, 'status')}"],
             page=self.page.uri,
@@ -124,15 +126,15 @@ class DigestMessage:
             critical = [line for line in still_open if line.key.level is SeverityLevel.CRITICAL]
             if critical:
                 counts += f", {_count_entries(critical):,} critical open"
-            return _summarize_change(_describe_line(changes[0]))._replace(counts=counts)
+            return _summarize_change(_describe_line(changes[0], self.labels))._replace(counts=counts)
         if still_open:
             entry = still_open[0].leading_entry
             counts = _format_more(_count_entries(still_open) - 1)
-            return Headline(f"still open: {entry.summary}", entry.stack.name, counts)
+            return Headline(f"still open: {entry.summary}", self.labels[entry.stack], counts)
         return Headline(f"{format_count(len(self.unreadable), 'object')} could not be read")
 
 
-def _describe_line(line: Line) -> AlertDigestLine:
+def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine:
     leading = line.leading_entry
     entries = [leading, *line.entries]
     stacks = list(dict.fromkeys(entry.stack for entry in entries))
@@ -147,7 +149,7 @@ def _describe_line(line: Line) -> AlertDigestLine:
         counts=line.count_actions(),
         first_at=min(entry.at for entry in entries),
         last_at=max(entry.at for entry in entries),
-        stacks=[stack.name for stack in stacks[:_MAX_NAMES]],
+        stacks=[labels[stack] for stack in stacks[:_MAX_NAMES]],
         stack_count=len(stacks),
         finding_ids=finding_ids[:_MAX_NAMES],
         finding_count=len(finding_ids),
@@ -163,10 +165,13 @@ def _summarize_change(line: AlertDigestLine) -> Headline:
     if line.stack_count > 1:
         place = format_count(line.stack_count, "stack")
     name = line.path or format_property(line)
+    verb = "restored"
+    if "set" in line.counts:
+        verb = "changed"
     if line.author == UNKNOWN_AUTHOR:
-        return Headline(f"{name} changed", place)
+        return Headline(f"{name} {verb}", place)
     if line.author:
-        return Headline(f"{name} changed by {line.author}", place)
+        return Headline(f"{name} {verb} by {line.author}", place)
     (action,) = line.counts
     return Headline(f"drift of {name} {action}", place)
 

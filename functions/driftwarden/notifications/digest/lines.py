@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.notifications.alert.model import DigestAction
 from driftwarden.notifications.digest.queue import QueuedChange
 from driftwarden.notifications.digest.state import BatchPart
+from driftwarden.reports.sentence import remove_details
 
 UNKNOWN_AUTHOR: Final = "an unknown author"
 
@@ -133,6 +137,8 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
     if finding.attribution.author:
         author = " or ".join(sorted(writer.name for writer in finding.attribution.author.writers))
     summary = finding.description
+    if finding.assessment.rule == FOREIGN_ACCOUNT_RULE and finding.value.other_accounts:
+        summary = f"{remove_details(summary)}: {', '.join(finding.value.other_accounts)}"
     if finding.state is FindingState.UNKNOWN:
         summary += ", which the last scan could not check"
     entry = DigestEntry(
@@ -147,6 +153,25 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
     return LineKey(
         "open", author, _get_line_type(finding.type, finding.path), finding.path, finding.level
     ), entry
+
+
+def label_stacks(stacks: Iterable[StackId]) -> dict[StackId, str]:
+    """Return each stack's name, with the account or region in which others of that name differ.
+
+    For example, `Shop 111122223333` if another account has a Shop in the same region.
+    """
+    labels = {}
+    for name, namesakes in group_by(stacks, lambda stack: stack.name).items():
+        has_several_accounts = len({stack.account for stack in namesakes}) > 1
+        has_several_regions = len({stack.region for stack in namesakes}) > 1
+        for stack in namesakes:
+            words = [name]
+            if has_several_accounts:
+                words.append(stack.account)
+            if has_several_regions:
+                words.append(stack.region)
+            labels[stack] = " ".join(words)
+    return labels
 
 
 def _get_line_type(resource_type: str, path: str) -> str:

@@ -61,7 +61,7 @@ class DigestState(VersionedModel):
         next_weekly_on: When all open findings are next listed.
         weekly_due: The recipients that have not received the last such list.
         finished_at: When an invocation last ended, even if it had nothing to send.
-        problems: What that invocation could not deliver, redacted.
+        problems: What that invocation could not read or deliver, redacted.
     """
 
     schema_version: Literal[1] = 1
