@@ -21,7 +21,7 @@ from driftwarden.core.advice import (
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.managed_stacks import ManagingTool, find_managing_tool
-from driftwarden.core.model import SourceKind, StackId, StackRef, StateOrigin
+from driftwarden.core.model import SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.core.unmanaged import UNMANAGED_ADVICE
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import ScanReport
@@ -243,12 +243,20 @@ class StackCommands:
     def format_suppress_command(self, verb: str, finding: Finding, reason: str = "") -> str:
         """Return an `accept` or `ignore` command. Both show the change and ask first."""
         arguments = [verb, finding.id]
-        if verb == "ignore" and finding.status and finding.status.tool_role:
-            # The command may be pasted hours later, when someone else has written the value.
-            arguments += ["--by", finding.status.tool_role]
+        if verb == "ignore":
+            arguments += self._list_ignore_limits(finding)
         return format_cli_command(
             self.deployment, *arguments, "--reason", reason or _SUPPRESS_REASONS[verb], *self.options
         )
+
+    def _list_ignore_limits(self, finding: Finding) -> list[str]:
+        """The command may be pasted hours later, when the value has another author or is worse."""
+        arguments = []
+        if finding.status and finding.status.tool_role:
+            arguments += ["--by", finding.status.tool_role]
+        if finding.severity.level is not SeverityLevel.CRITICAL:
+            arguments += ["--max-severity", finding.severity.level.value]
+        return arguments
 
     def format_stack_command(self, verb: str) -> str:
         """Return a `scan` or `explain` command for the stack."""

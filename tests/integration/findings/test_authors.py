@@ -512,6 +512,33 @@ class TestIgnoreCommand:
         assert shop.run().startswith("HIGH")
         assert "max_severity = 'medium'" in run(*command, "--yes").out
 
+    def test_pasted_command_does_not_hide_the_roles_worse_value(self, shop: Shop) -> None:
+        shop.scale(1)
+        command = find_command(shop.run(), "ignore")
+        shop.scale(0)
+        worse = find_command(shop.run(), "ignore")
+        result = run(*command, "--yes")
+        assert "max_severity = 'medium'" in result.out
+        assert "does not hide the finding's present high value" in result.err
+        assert "max_severity = 'high'" in run(*worse, "--yes").out
+
+    def test_pasted_command_without_a_role_refuses_a_worse_value(self, shop: Shop) -> None:
+        shop.scale(1, late=NEVER)
+        command = find_command(shop.scan(), "ignore")
+        shop.scale(0, "Intruder")
+        shop.run()
+        assert "The finding is now high, not medium." in run(*command, "--yes").err
+        assert "ignore.toml" not in shop.account.objects
+
+    @pytest.mark.parametrize("late", [0, NEVER], ids=["role", "no role"])
+    def test_pasted_command_hides_a_finding_that_an_override_lowers(self, shop: Shop, late: int) -> None:
+        override = '[[severity]]\ntype = "*"\npath = "DesiredCount"\nlevel = "medium"\nreason = "staging"\n'
+        shop.account.objects["ignore.toml"] = override.encode()
+        shop.scale(0, late=late)
+        command = find_command(shop.scan(), "ignore")
+        assert "medium" in command
+        assert "max_severity = 'high'" in run(*command, "--yes").out
+
     @pytest.mark.parametrize(("role", "is_offered"), [("Scheduler", True), ("Intruder", False)])
     def test_only_the_role_of_a_rule_is_offered(self, shop: Shop, role: str, is_offered: bool) -> None:
         shop.scale(1)

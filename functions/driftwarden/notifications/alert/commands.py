@@ -91,7 +91,8 @@ def _list_leading_steps(outline: Outline, deployment: str) -> list[NextStep]:
             steps.insert(0, NextStep(scope))
     is_tag = finding.is_open and finding.level is SeverityLevel.LOW and finding.path.startswith("Tags.")
     if is_tag and outline.is_grouped and not finding.assessment.rule_roles:
-        arguments = ("ignore", finding_id, "--all-stacks", "--reason", "added by another tool")
+        options = ("--all-stacks", "--max-severity", "low", "--reason", "added by another tool")
+        arguments = ("ignore", finding_id, *options)
         steps.append(NextStep("Ignore this tag everywhere", format_cli_command(deployment, *arguments)))
     return steps
 

@@ -11,10 +11,12 @@ from driftwarden.cli.options import (
     ScannerDataOptions,
     connection_options,
     deployment_option,
+    parse_severity,
     pass_options,
     reports_option,
 )
 from driftwarden.core.errors import UsageError
+from driftwarden.core.model import SeverityLevel
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -25,13 +27,16 @@ class IgnoreOptions(ScannerDataOptions):
     reason: str
     by: str
     stack_pattern: str
+    max_severity: SeverityLevel | None
     all_stacks: bool
     withdraw: bool
     yes: bool
 
     def __post_init__(self) -> None:
-        if self.withdraw and (self.reason or self.all_stacks or self.by):
-            raise UsageError("--withdraw cannot be combined with --reason, --by or --all-stacks.")
+        if self.withdraw and (self.reason or self.all_stacks or self.by or self.max_severity):
+            raise UsageError(
+                "--withdraw cannot be combined with --reason, --by, --max-severity or --all-stacks."
+            )
         if self.by and self.all_stacks:
             raise UsageError(
                 "--by cannot be combined with --all-stacks. To widen its rule, use --stack PATTERN."
@@ -68,6 +73,12 @@ class IgnoreOptions(ScannerDataOptions):
     default="",
     metavar="PATTERN",
     help="With --by, cover all matching stacks, as in 'pr-*'.",
+)
+@click.option(
+    "--max-severity",
+    type=click.Choice([level.value for level in SeverityLevel]),
+    callback=parse_severity,
+    help="Hide nothing more severe, even if the finding got worse after its alert.",
 )
 @click.option("--all-stacks", is_flag=True, help="Apply the rule to every stack.")
 @click.option("--withdraw", is_flag=True, help="Remove the ignore rules that hide the finding.")

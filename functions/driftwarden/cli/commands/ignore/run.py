@@ -18,7 +18,7 @@ from driftwarden.cli.lookup.findings import StoredFinding, find_finding
 from driftwarden.cli.lookup.rule_file import get_rule_file_body, open_rule_file, print_change, save_rule_file
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.session import CommandSession, create_session
-from driftwarden.core.advice import format_stack_command
+from driftwarden.core.advice import format_cli_command, format_stack_command
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.finding_ids import complete_id, require_full_id
 from driftwarden.core.findings import Finding
@@ -92,6 +92,12 @@ def _format_rule(
     session: CommandSession, options: IgnoreOptions, target: StoredFinding, finding: Finding
 ) -> list[str]:
     """Return the TOML lines of the rule that the options ask for."""
+    limit = options.max_severity or SeverityLevel.CRITICAL
+    if not (options.by or limit.is_at_least(finding.severity.level)):
+        explain = format_cli_command(options.deployment, "explain", finding.id)
+        raise UsageError(
+            f"The finding is now {finding.severity.level}, not {limit}. See why with `{explain}`."
+        )
     if options.all_stacks:
         return format_ignore_rule(None, finding, options.rule_reason)
     name = target.stack.name
@@ -105,7 +111,8 @@ def _format_rule(
     pattern = options.stack_pattern or glob.escape(name)
     if not fnmatchcase(name, pattern):
         raise UsageError(f"--stack: the pattern must match the finding's stack, {name}.")
-    if target.tracked and target.tracked.is_open and not is_written_by(target, role):
+    is_covered = is_written_by(target, role) and limit.is_at_least(finding.severity.level)
+    if target.tracked and target.tracked.is_open and not is_covered:
         author = escape_controls(target.tracked.author_description)
         session.out.warn(
             f"the rule does not hide the finding's present {target.tracked.level} value. "
@@ -113,15 +120,16 @@ def _format_rule(
         )
     if target.stack.ref.is_placeholder:
         return format_creator_rule(role, options.rule_reason)
-    level = _find_role_level(target, role) or finding.severity.highest_level
+    role_level = _find_role_level(target, role)
+    level = role_level or finding.severity.highest_level
+    # An alert has the level that an override has set, but a rule needs the built-in one.
+    if not limit.is_at_least(role_level or finding.severity.level):
+        level = limit
     return format_author_rule(pattern, finding, role, level, options.rule_reason)
 
 
 def _find_role_level(target: StoredFinding, role: str) -> SeverityLevel | None:
-    """Return the severity of a role's last value, if another has replaced it.
-
-    A command can be pasted hours after its alert. A worse value from that time must not widen the rule.
-    """
+    """Return the severity of a role's last value, if a value that may be worse has replaced it."""
     if target.tracked is None or is_written_by(target, role):
         return None
     for edit in reversed(target.tracked.revisions.edits):
