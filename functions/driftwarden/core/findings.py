@@ -99,7 +99,7 @@ class Finding:
         trusted_roles: The roles for which a rule with `by` would hide it.
         rule_roles: The roles of the rules with `by` for its path, whatever its value and severity. Empty if
             anything but such a rule hides it.
-        lowered_by: The entries of `trusted_accounts` without which it would be critical.
+        lowered_by: The entries of `trusted_accounts` whose accounts would otherwise make it critical.
         status: Its age and attribution. Set when a scanner publishes the report.
         evidence: Set if the scan had the finding history.
     """

@@ -196,6 +196,14 @@ class TestTrustedAccount:
         functions.scan(Api=[f"{AGENT}1"])
         assert functions.pager.counts == (1, 0)
 
+    def test_intruder_is_not_listed_among_trusted_accounts(self, functions: Functions) -> None:
+        vendors = [str(111100000000 + number) for number in range(12)]
+        functions.store_rules(f"trusted_accounts = {json.dumps(vendors)}")
+        functions.scan()
+        layers = [AGENT.replace(VENDOR, account) for account in (*vendors, STRANGER)]
+        (alert,) = functions.scan(Web=[TOOLS, OWN, *layers])  # A reordered list is one finding.
+        assert f"Other accounts: {STRANGER}." in alert["text"]
+
     def test_entry_that_returns_pages_again(self, functions: Functions) -> None:
         for _ in range(2):
             functions.store_rules(TRUST)

@@ -103,8 +103,11 @@ def list_lowering_accounts(
     trusted: Collection[str],
     list_members: Callable[[], Collection[str]],
 ) -> list[str]:
-    """Return the `trusted` accounts without which a difference with this severity would be critical."""
-    if severity.level is SeverityLevel.CRITICAL or not difference.path:
+    """Return the `trusted` accounts that would make a difference with this severity critical without trust.
+
+    If it is critical anyway, these are all that its value names.
+    """
+    if not difference.path:
         return []
     named = set(_find_accounts(to_plain_text(difference.live), str(difference.path[-1])))
     accounts = []

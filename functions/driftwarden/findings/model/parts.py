@@ -56,7 +56,7 @@ class Assessment:
         revertible: A revert can restore the expected value.
         awaits_deployment: The first alert can wait for another stack's deployment, which may explain it.
         rule_roles: The roles of the rules with `by` for its path, whatever its value and severity.
-        lowered_by: The entries of `trusted_accounts` without which it would be critical.
+        lowered_by: The entries of `trusted_accounts` whose accounts would otherwise make it critical.
     """
 
     rule: str = ""

@@ -187,7 +187,12 @@ def _hash_variant(finding: Finding, document: ScanReport) -> str:
 
 
 def _list_other_accounts(finding: Finding, own: str) -> tuple[str, ...]:
-    """Return the first account ids that only the live value names, other than `own`."""
+    """Return the first account ids that only the live value names, other than `own`.
+
+    Trusted accounts are left out if there are others, so that an intruder's cannot hide among them.
+    """
     live = set(_ACCOUNT_ID.findall(format_json(finding.live)))
     expected = set(_ACCOUNT_ID.findall(format_json(finding.expected)))
-    return tuple(sorted(live - expected - {own})[:_MAX_OTHER_ACCOUNTS])
+    others = live - expected - {own}
+    untrusted = others.difference(finding.lowered_by)
+    return tuple(sorted(untrusted or others)[:_MAX_OTHER_ACCOUNTS])
