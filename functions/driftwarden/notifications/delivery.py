@@ -185,7 +185,9 @@ def _iter_changes(update: Update, *, is_deleted: bool, skips_chat: bool) -> Iter
 
     for change in changes.items:
         action = change.action
-        if is_deleted and action == "ended":
+        if update.change == "attributed":
+            action = "attributed"
+        elif is_deleted and action == "ended":
             action = "stackDeleted"
         is_news = update.change != "attributed" or change.is_named_late
         if is_news and not change.is_hidden:

@@ -303,7 +303,11 @@ def test_digest_names_the_author_that_a_severe_alert_could_not(shop: Shop, late:
     assert ("Intruder" in shop.scan()) is not bool(late)
     shop.scale(2, "Operator")
     assert "[resolved]" in shop.run(50)
-    assert ("role Intruder" in shop.read_digest()) is bool(late)
+    digests = run_digest(shop.account, datetime.now(UTC))
+    assert len(digests) == bool(late)
+    for digest in digests:
+        assert digest["subject"].startswith("INFO [digest]")
+        assert "already alerted, changed by role Intruder" in digest["text"]
 
 
 def test_late_record_of_a_new_author_alerts_although_the_value_was_queued(shop: Shop) -> None:

@@ -45,7 +45,9 @@ AlertChange: TypeAlias = Literal["new", "changed", "accepted", "resolved", "pers
 EntryUpdate: TypeAlias = Literal[
     "new", "expired", "changed", "raised", "reminder", "ended", "transient", "destroyed", "notice"
 ]
-DigestAction: TypeAlias = Literal["set", "undone", "ended", "accepted", "ignored", "stackDeleted", "open"]
+DigestAction: TypeAlias = Literal[
+    "set", "undone", "ended", "accepted", "ignored", "stackDeleted", "attributed", "open"
+]
 
 
 class AlertEntry(JsonModel):

@@ -64,6 +64,8 @@ def format_digest_line(line: AlertDigestLine) -> str:
         events = f"open since {parse_timestamp(line.first_at):%b %d}"
         if author:
             events += f", set{author}"
+    elif "attributed" in line.counts:
+        events = f"already alerted, changed{author}, {_format_times(line)}"
     else:
         events = f"{_format_counts(line)}{author}, {_format_times(line)}"
     text = f"{level}  {format_property(line)} in {_format_stacks(line)}: {events}"

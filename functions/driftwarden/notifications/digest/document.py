@@ -165,6 +165,8 @@ def _summarize_change(line: AlertDigestLine) -> Headline:
     if line.stack_count > 1:
         place = format_count(line.stack_count, "stack")
     name = line.path or format_property(line)
+    if "attributed" in line.counts:
+        return Headline(f"earlier alert on {name}: the author is {line.author}", place)
     verb = "restored"
     if "set" in line.counts:
         verb = "changed"

@@ -114,11 +114,13 @@ class Digest:
 def describe_change(change: QueuedChange) -> tuple[LineKey, DigestEntry]:
     """Return a queued change as an entry, with the key of its line."""
     key = LineKey(change.action, "", _get_line_type(change.resource_type, change.path), change.path)
+    author = " or ".join(sorted(change.authors)) or UNKNOWN_AUTHOR
     if change.action == "stackDeleted":
         key = LineKey(change.action, "", "", "")  # The ends of the stacks' findings share this line.
     elif change.action in ("set", "undone"):
-        author = " or ".join(sorted(change.authors)) or UNKNOWN_AUTHOR
         key = key._replace(action="set", author=author)
+    elif change.action == "attributed":
+        key = key._replace(author=author)
     entry = DigestEntry(
         at=change.seen_at,
         action=change.action,

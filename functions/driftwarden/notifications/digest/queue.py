@@ -19,8 +19,11 @@ from driftwarden.reports.storage.s3 import ReportBucket
 
 MAX_BATCH_SIZE: Final = 1_000
 
-ChangeAction: TypeAlias = Literal["set", "undone", "ended", "accepted", "ignored", "stackDeleted"]
-"""`set` and `undone` have an author. `ended` is any other end of a finding, such as a deploy or a revert."""
+ChangeAction: TypeAlias = Literal[
+    "set", "undone", "ended", "accepted", "ignored", "stackDeleted", "attributed"
+]
+"""`set` and `undone` have an author. `ended` is any other end of a finding, such as a deploy or a revert.
+`attributed` names the author of a change whose alert could not."""
 
 
 class QueuedChange(LenientModel, StackFieldsMixin):
