@@ -310,6 +310,13 @@ def test_digest_names_the_author_that_a_severe_alert_could_not(shop: Shop, late:
         assert "already alerted, changed by role Intruder" in digest["text"]
 
 
+def test_explain_tells_an_alert_from_a_line_in_the_digest(shop: Shop) -> None:
+    for count, status in ((3, "last alerted"), (4, "queued for the digest")):
+        shop.scale(count)
+        shop.run()
+        assert status in " ".join(run("explain", "Web", "Service", "--source", "cloudformation").out.split())
+
+
 def test_late_record_of_a_new_author_alerts_although_the_value_was_queued(shop: Shop) -> None:
     shop.fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60
     shop.set_variable("2")

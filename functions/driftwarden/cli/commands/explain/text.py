@@ -18,6 +18,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.sent import IN_DIGEST
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.reports.display import format_resource, sort_findings, sort_suppressed
 from driftwarden.reports.next_steps import NextStep
@@ -193,7 +194,9 @@ def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
 def _format_status(finding: TrackedFinding, history: FindingHistory) -> str:
     """Format a status such as `persisting since ..., first seen ..., seen 6 times, last alerted ...`."""
     sent = history.sent.alerts.get(finding.revisions.id)
-    if sent:
+    if sent and sent.grouping == IN_DIGEST:
+        alerted = f"queued for the digest {sent.at}"
+    elif sent:
         alerted = f"last alerted {sent.at}"
     else:
         alerted = "not alerted yet"
