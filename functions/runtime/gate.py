@@ -114,7 +114,7 @@ class GateEnvironment(RevertEnvironment):
                 f"Plan {run.plan_id} has no stored decision. No action was taken."
             )
         if (
-            compute_decision_hash(decision) != run.decision.digest
+            compute_decision_hash(decision) != run.decision.decision_hash
             or decision.execution != run.decision.execution
         ):
             raise UnverifiedInvocationError(

@@ -104,13 +104,13 @@ class RevertRequest(_Request):
 
 
 class DecisionReference(GateEvent):
-    """The task output that resumes a run. `digest` identifies the stored decision document."""
+    """The task output that resumes a run. `decision_hash` identifies the stored decision document."""
 
     model_config = ConfigDict(extra="ignore")
 
     decision: DecisionType
     execution: str
-    digest: str
+    decision_hash: str = Field(alias="digest")
 
 
 class RunInput(RevertRequest, StackFieldsMixin):

@@ -223,7 +223,7 @@ def describe_grants(table: StackTable) -> RevertGrants:
         grants = replace(grants, pass_roles=(*table.pass_roles, *roles))
     if _derive_arns_by_action(table):
         hashes = tuple(hash_physical_id(record.physical_id) for record in _load_resources(table))
-        grants = replace(grants, resource_digests=hashes)
+        grants = replace(grants, resource_hashes=hashes)
     return replace(grants, resource_types=get_configured_types(table))
 
 

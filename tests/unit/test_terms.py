@@ -37,7 +37,7 @@ RETIRED_IN_CODE: Final = {
     "cdkd_capture or undeclared_values": r"\.observed\b|observed (?:baseline|properties)",
     "snapshot": r"scanner(?:'s)?[ _]captur|snapshot(?:'s)?[ _]captur|captured_(?:at|by)\b",
     "hash": r"def _?(?:digest_(?!below)|compute_\w*digest)|\"\"\"Digests? (?:an?|each|of|the) |short digest"
-    r"|(?:declaration|files|live)_digest",
+    r"|(?:declaration|files|live|resource)_digest|\b(?:finding|edit|value|query)\.digest",
 }
 """Patterns of retired names and docstring phrases, by the term to use instead."""
 SHARED_CLASS_NAMES: Final = {"DeadlineExceededError"}  # Reports and state machines identify errors by name.

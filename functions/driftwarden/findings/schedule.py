@@ -131,9 +131,9 @@ def _has_news(before: FindingHistory, after: FindingHistory) -> bool:
     """Return whether an author was awaited, or a finding opened, changed or closed and may alert."""
     if any(awaits_author(before, finding) for finding in before.findings):
         return True
-    known = {(f.key, f.digest, f.is_open) for f in before.findings}
+    known = {(f.key, f.live_hash, f.is_open) for f in before.findings}
     for finding in after.findings:
-        has_changed = (finding.key, finding.digest, finding.is_open) not in known
+        has_changed = (finding.key, finding.live_hash, finding.is_open) not in known
         if has_changed and not finding.is_scan_health and not _is_anonymous_repeat(after, finding):
             return True
     return False

@@ -1,4 +1,4 @@
-"""An update, which is one fact to send, and the cause that the updates of several stacks can share."""
+"""The models of an update and its cause."""
 
 from __future__ import annotations
 

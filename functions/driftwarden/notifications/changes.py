@@ -179,7 +179,7 @@ class ChangeReader:
 
     def iter_notes(self) -> Iterator[str]:
         """Yield a sentence about each author that an alert would not name otherwise."""
-        values = [edit for edit in self._unsent if edit.digest]
+        values = [edit for edit in self._unsent if edit.live_hash]
         for edit in self._unsent:
             if edit.author is None or edit.is_trusted:
                 continue
@@ -243,9 +243,9 @@ class ChangeReader:
         if edit.summary:
             return edit.summary
         finding = self._finding
-        if edit.digest == finding.digest:
+        if edit.live_hash == finding.live_hash:
             return finding.description
-        if edit.digest:
+        if edit.live_hash:
             return f"{finding.path} had another value"
         if edit.revision == self._revisions.number and finding.end_reason:
             return finding.end_reason
@@ -259,7 +259,7 @@ def _share(changes: FindingChanges) -> FindingChanges:
 
 
 def _get_action(edit: Edit) -> ChangeAction:
-    if edit.digest:
+    if edit.live_hash:
         return "set"
     if edit.is_undo:
         return "undone"
@@ -303,7 +303,7 @@ def _resets_authors(edit: Edit, previous: Edit | None) -> bool:
     """Return whether it is a revert, another author's undo, or another author's overwrite at high."""
     if edit.end == FindingState.REVERTED:
         return True
-    if previous is None or not previous.digest:
+    if previous is None or not previous.live_hash:
         return False
     is_high = any(item.level.is_at_least(SeverityLevel.HIGH) for item in (edit, previous))
     before = _list_identities(previous)

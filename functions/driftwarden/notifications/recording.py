@@ -1,7 +1,7 @@
 """Records the last alert about each finding, problem and notice, without I/O.
 
-Each route (an owner's topic, chat, and the urgent topic) has its own last alerts. For example, a notice that
-reached the topic while chat failed stays in the record, and is then due only for chat.
+Each route has its own last alerts. For example, a notice that reached the topic while chat failed stays in
+the record, and is then due only for chat.
 """
 
 from __future__ import annotations

@@ -68,7 +68,7 @@ class TimingRule:
         if not items:
             return None
         last = items[-1]
-        record = replace(update.alert_record, revision=last.revision, level=last.open_level, digest="")
+        record = replace(update.alert_record, revision=last.revision, level=last.open_level, live_hash="")
         return replace(update, alert_record=record, changes=replace(changes, items=items))
 
     def mark_alerted(self, update: Update) -> Update:

@@ -1,4 +1,4 @@
-"""Builds an `Update` from a finding or notice, for one route: an owner's topic, chat, or the urgent topic.
+"""Builds an `Update` from a finding or notice, for one route.
 
 `updates.py` and `urgent.py` decide which updates a route needs.
 """
@@ -103,7 +103,7 @@ class UpdateBuilder:
             revision=finding.revisions.number,
             at=self.now,
             level=finding.level,
-            digest=finding.digest,
+            live_hash=finding.live_hash,
         )
         return self.describe(
             finding,
@@ -137,7 +137,7 @@ class UpdateBuilder:
             change=change,
             cause=cause,
             alert_record=alert_record,
-            variant=finding.value.variant or finding.digest,
+            variant=finding.value.variant or finding.live_hash,
             other_accounts=other_accounts,
             first_seen=finding.timeline.first_seen,
             **fields,
@@ -183,7 +183,7 @@ class UpdateBuilder:
             return hidden.suppression.pins_value
         for finding in self._history.open_findings:
             sent = self.last_alerts.get(finding.revisions.id)
-            if sent and notice.fingerprint == f"{finding.key} {sent.digest}":
+            if sent and notice.fingerprint == f"{finding.key} {sent.live_hash}":
                 return bool(sent.grouping)
         return False
 

@@ -168,9 +168,9 @@ class _FindingComparison:
         """Yield an unsent value that a less severe one has replaced."""
         finding = self._finding
         value = self._unsent_value
-        if value and value.digest != finding.digest and value.level.rank < finding.level.rank:
+        if value and value.live_hash != finding.live_hash and value.level.rank < finding.level.rank:
             alert_record = SentAlert(
-                revision=value.revision, at=self._builder.now, level=value.level, digest=value.digest
+                revision=value.revision, at=self._builder.now, level=value.level, live_hash=value.live_hash
             )
             yield self._builder.describe_past_value(finding, value, alert_record)
 

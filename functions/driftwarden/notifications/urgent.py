@@ -84,7 +84,7 @@ def _compare_finding(
     if urgency is Urgency.NONE:
         return
     key = finding.revisions.id
-    value_id = compute_id(finding.key, finding.digest, finding.revisions.number)
+    value_id = compute_id(finding.key, finding.live_hash, finding.revisions.number)
     if finding.timeline.was_suppressed:
         # Withdrawing a rule answers the page about a hidden value, so that incident continues.
         value_id = compute_id(finding.fingerprint)
@@ -99,28 +99,28 @@ def _compare_finding(
     elif value := _find_unpaged_value(history, finding):  # Urgency.BRIEF
         yield _describe_brief(builder, finding, value)
     else:  # Urgency.OVER
-        alert_record = _build_closed_record(builder, finding, builder.last_alerts[key].digest)
+        alert_record = _build_closed_record(builder, finding, builder.last_alerts[key].live_hash)
         yield builder.describe(finding, "ended", get_cause(finding), alert_record, needs_no_message=True)
 
 
 def _describe_brief(builder: UpdateBuilder, finding: TrackedFinding, value: ConfirmedValue) -> Update:
     """Describe a critical value that is no longer urgent: it is gone, still open, or closed but live."""
-    alert_record = _build_closed_record(builder, finding, value.digest)
+    alert_record = _build_closed_record(builder, finding, value.live_hash)
     cause = get_cause(finding)._replace(level=value.level)
-    if not is_live(finding) or value.digest != finding.digest:
+    if not is_live(finding) or value.live_hash != finding.live_hash:
         update = builder.describe_past_value(finding, value, alert_record)
     elif finding.is_open:
         update = builder.describe(finding, "new", cause, alert_record)
     else:
         update = builder.describe(finding, "ended", cause, alert_record)
-    return replace(update, value_id=compute_id(finding.key, value.digest, value.revision))
+    return replace(update, value_id=compute_id(finding.key, value.live_hash, value.revision))
 
 
 def _build_closed_record(builder: UpdateBuilder, finding: TrackedFinding, paged_hash: str) -> SentAlert:
     """Remember a paged value that is still live, so that the notice of its suppression does not page."""
     alert_record = builder.build_end_record(finding)
-    if is_live(finding) and finding.digest == paged_hash:
-        return replace(alert_record, digest=paged_hash)
+    if is_live(finding) and finding.live_hash == paged_hash:
+        return replace(alert_record, live_hash=paged_hash)
     return alert_record
 
 
@@ -152,7 +152,7 @@ def _is_urgent_notice(record: FactRecord, notice: Notice) -> bool:
         return False
     for finding in record.findings:
         known = _find_unpaged_value(record, finding) or record.sent.urgent.get(finding.revisions.id)
-        if known and notice.fingerprint == f"{finding.key} {known.digest}":
+        if known and notice.fingerprint == f"{finding.key} {known.live_hash}":
             return False
     return True
 

@@ -132,8 +132,8 @@ def test_history_has_no_secret_and_no_hash_that_reveals_one(
         assert (secret in repr(stack.objects), bool(finding.evidence.observation.hash)) == (False, has_key)
         assert bool(finding.evidence.observation.expected_hash) == has_key
         unkeyed = replace(finding.evidence.observation, hash="", expected_hash="")
-        digest = finding.digest.removesuffix(finding.evidence.observation.hash.partition(":")[2])
-        records.append((digest, finding.evidence.expectation, unkeyed))
+        live_hash = finding.live_hash.removesuffix(finding.evidence.observation.hash.partition(":")[2])
+        records.append((live_hash, finding.evidence.expectation, unkeyed))
     assert records[0] == records[1]
 
 

@@ -284,7 +284,7 @@ def test_only_verified_findings_are_marked_reverted(gate: GateHarness) -> None:
             type="AWS::SQS::Queue",
             path=path,
             level=SeverityLevel.LOW,
-            digest="d",
+            live_hash="d",
             state=FindingState.PERSISTING,
             timeline=Timeline(
                 first_seen="2026-01-01T00:00:00Z",

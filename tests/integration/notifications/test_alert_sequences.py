@@ -302,7 +302,7 @@ class AlertMachine(RuleBasedStateMachine):
     def get_tracked(self, name: str) -> list[tuple[object, ...]]:
         findings = FindingHistory.parse(self.stack.objects[self.stack.get_key(HISTORY)]).open_findings
         return [
-            (f.digest, f.timeline.first_seen, f.timeline.since)
+            (f.live_hash, f.timeline.first_seen, f.timeline.since)
             for f in findings
             if f.type and get_name(f.logical_id, f.path) == name
         ]

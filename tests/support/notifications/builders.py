@@ -51,14 +51,14 @@ def make_finding(
 ) -> TrackedFinding:
     """Return a finding of stack A that had one value for each level. Revision 1 has the hash "1"."""
     values = tuple(
-        ConfirmedValue(revision=number, level=level, digest=str(number), seen_at=EARLIER)
+        ConfirmedValue(revision=number, level=level, live_hash=str(number), seen_at=EARLIER)
         for number, level in enumerate(levels, 1)
     )
     fields = {
         "logical_id": "Queue",
         "type": "AWS::SQS::Queue",
         "level": (HIGH, *levels)[-1],
-        "digest": str(len(values)),
+        "live_hash": str(len(values)),
         "state": FindingState.PERSISTING,
         **fields,
     }
@@ -79,7 +79,7 @@ def make_finding(
         logical_id=fields["logical_id"],
         type=fields["type"],
         level=fields["level"],
-        digest=fields["digest"],
+        live_hash=fields["live_hash"],
         state=fields["state"],
     )
     return change_finding(finding, **fields)
@@ -95,7 +95,7 @@ def change_finding(finding: TrackedFinding, **fields: Any) -> TrackedFinding:
 
 
 def make_sent(level: SeverityLevel | None = HIGH, revision: int = 1, **fields: Any) -> SentAlert:
-    fields = {"at": EARLIER, "digest": str(revision), **fields}
+    fields = {"at": EARLIER, "live_hash": str(revision), **fields}
     return SentAlert(revision=revision, level=level, **fields)
 
 

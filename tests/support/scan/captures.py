@@ -79,7 +79,7 @@ class ScannerMemory:
                 path=path,
                 kind=item.kind,
                 level=SeverityLevel.MEDIUM,
-                digest=hash_shown_value(result.redact(item).live),
+                live_hash=hash_shown_value(result.redact(item).live),
                 state=FindingState.NEW,
                 timeline=Timeline(first_seen=_NOW, last_seen=_NOW, since=_NOW),
                 evidence=TrackedEvidence(

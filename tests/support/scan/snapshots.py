@@ -192,7 +192,7 @@ def build_finding(
         type=QUEUE,
         path=path,
         level=SeverityLevel.MEDIUM,
-        digest=hash_shown_value(live),
+        live_hash=hash_shown_value(live),
         state=FindingState.NEW,
         timeline=Timeline(first_seen=NOW, last_seen=NOW, since=NOW),
         evidence=TrackedEvidence(expectation=before, observation=seen, from_snapshot=from_snapshot),

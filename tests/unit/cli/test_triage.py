@@ -52,7 +52,7 @@ def build_tracked_finding(
         type="AWS::SQS::Queue",
         path="VisibilityTimeout",
         level=level,
-        digest="0",
+        live_hash="0",
         state=state,
         assessment=Assessment(rule="D-QUEUE"),
         timeline=Timeline(

@@ -65,7 +65,7 @@ def suppress(finding: TrackedFinding, **fields: Any) -> FindingHistory:
     {
         "opened": (make_history(), make_history(OPEN), [("opened", ago(hours=3))]),
         "unchanged": (make_history(OPEN), make_history(OPEN), []),
-        "other value": (make_history(OPEN), make_history(replace(OPEN, digest="2")), [("changed", NOW)]),
+        "other value": (make_history(OPEN), make_history(replace(OPEN, live_hash="2")), [("changed", NOW)]),
         "ended": (make_history(OPEN), make_history(RESOLVED), [("ended", EARLIER)]),
         "ended before it was logged": (
             make_history(),
@@ -87,7 +87,7 @@ def suppress(finding: TrackedFinding, **fields: Any) -> FindingHistory:
         ),
         "other ignored value": (
             suppress(replace(ACCEPTED, state=FindingState.IGNORED)),
-            suppress(replace(ACCEPTED, state=FindingState.IGNORED, digest="2")),
+            suppress(replace(ACCEPTED, state=FindingState.IGNORED, live_hash="2")),
             [("ignored", NOW)],
         ),
         "accepted value is gone": (suppress(ACCEPTED), make_history(), [("ended", NOW)]),

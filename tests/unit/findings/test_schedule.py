@@ -32,12 +32,12 @@ ALERTED = TrackedFinding(
     logical_id="Queue",
     type="AWS::SQS::Queue",
     level=SeverityLevel.HIGH,
-    digest="a",
+    live_hash="a",
     state=FindingState.PERSISTING,
     revisions=Revisions(
         id="k",
         number=1,
-        values=(ConfirmedValue(revision=1, level=SeverityLevel.HIGH, digest="a", seen_at=EARLIER),),
+        values=(ConfirmedValue(revision=1, level=SeverityLevel.HIGH, live_hash="a", seen_at=EARLIER),),
     ),
     timeline=Timeline(first_seen=EARLIER, last_seen=SCANNED, since=EARLIER),
 )
@@ -48,7 +48,7 @@ HELD = change_finding(
 
 
 def build_alerted(at: str) -> dict[str, Any]:
-    alert = SentAlert(revision=1, at=at, level=SeverityLevel.HIGH, digest="a")
+    alert = SentAlert(revision=1, at=at, level=SeverityLevel.HIGH, live_hash="a")
     return {"findings": [ALERTED], "sent": SentRecord(alerts={"k": alert})}
 
 

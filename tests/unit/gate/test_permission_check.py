@@ -94,7 +94,7 @@ def test_administrative_role(kind: str, passed: set[str], live: dict[str, Any], 
     },
 )
 def test_possible_denial_is_a_warning(known_ids: list[str], possible: Access, count: int) -> None:
-    grants = replace(GRANTS, resource_digests=tuple(map(hash_physical_id, known_ids)))
+    grants = replace(GRANTS, resource_hashes=tuple(map(hash_physical_id, known_ids)))
     refusal, warnings = check(grants, FUNCTION, NO_ACCESS, possible)
     assert (refusal, len(warnings)) == ("", count)
 

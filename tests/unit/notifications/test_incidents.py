@@ -105,7 +105,7 @@ def format_update(update: Update) -> str:
     text = f"brief {update.change}"
     if update.needs_no_message:
         text = "over"
-    if update.alert_record.digest:
+    if update.alert_record.live_hash:
         text += " remembered"
     return text
 

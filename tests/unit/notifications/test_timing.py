@@ -44,11 +44,11 @@ def edit(*roles: str, level: SeverityLevel = MEDIUM, **fields: Any) -> Edit:
     author = Author(state=AuthorState.UNCONFIRMED, identities=writers, **fields)
     if len(roles) == 1 and not fields:
         author = replace(author, state=AuthorState.CONFIRMED, role=roles[0])
-    return Edit(revision=0, digest="1", level=level, seen_at=NOW, author=author)
+    return Edit(revision=0, live_hash="1", level=level, seen_at=NOW, author=author)
 
 
 def undo(step: Edit) -> Edit:
-    return replace(step, digest="")
+    return replace(step, live_hash="")
 
 
 def high(step: Edit) -> Edit:
@@ -99,9 +99,9 @@ class Sender:
         finding = change_finding(self.histories[stack].findings[0], level=step.level, **fields)
         number = finding.revisions.number + 1
         step = replace(step, revision=number, seen_at=self.situation.now)
-        if step.digest:
-            step = replace(step, digest=str(number))
-            finding = replace(finding, state=FindingState.CHANGED, digest=step.digest)
+        if step.live_hash:
+            step = replace(step, live_hash=str(number))
+            finding = replace(finding, state=FindingState.CHANGED, live_hash=step.live_hash)
             finding = add_value(finding, finding)
         else:
             finding = add_end(replace(finding, state=FindingState(step.end or "resolved")))

@@ -140,7 +140,7 @@ FIELDS: Final[dict[str, tuple[FindingHistory, str, object]]] = {
         False,
     ),
     "variant": (make_history(change_finding(OPEN, variant="f")), "variant", "f"),
-    "no variant": (make_history(OPEN), "variant", OPEN.digest),
+    "no variant": (make_history(OPEN), "variant", OPEN.live_hash),
     "accounts": (make_history(change_finding(OPEN, other_accounts=("4",))), "other_accounts", ("4",)),
     "accounts of an end": (
         make_history(change_finding(RESOLVED, other_accounts=("4",)), alert=SENT),
@@ -210,7 +210,7 @@ def make_edited(*authors: Author, state: FindingState = FindingState.OVERWRITTEN
     edits = tuple(
         Edit(
             revision=number,
-            digest=str(number),
+            live_hash=str(number),
             level=HIGH,
             seen_at=NOW,
             author=author,

@@ -65,7 +65,7 @@ class _AuthorTracker:
         self._before = before
         self._evidence = evidence
         self._known_revisions = {(f.revisions.id, f.revisions.number) for f in before.findings}
-        self._summaries = {(f.revisions.id, f.digest): f.value.summary for f in before.open_findings}
+        self._summaries = {(f.revisions.id, f.live_hash): f.value.summary for f in before.open_findings}
         self._reported = {self._document.get_key(finding): finding for finding in self._document.findings}
 
     def update_author_and_edits(self, finding: TrackedFinding) -> TrackedFinding:
@@ -125,7 +125,7 @@ class _AuthorTracker:
         revisions = finding.revisions
         edit = Edit(
             revision=revisions.number,
-            digest=finding.digest,
+            live_hash=finding.live_hash,
             level=finding.level,
             seen_at=seen_at,
             author=author,
@@ -157,8 +157,8 @@ class _AuthorTracker:
         """Return what the digest says about a value that came and went while it waited, or ""."""
         sent = self._before.sent.alerts.get(finding.revisions.id)
         is_sent = sent is not None and edit.revision <= sent.revision
-        is_live = finding.is_open and edit.digest == finding.digest
-        summary = edit.summary or self._summaries.get((finding.revisions.id, edit.digest), "")
+        is_live = finding.is_open and edit.live_hash == finding.live_hash
+        summary = edit.summary or self._summaries.get((finding.revisions.id, edit.live_hash), "")
         if not summary or is_sent or is_live or self._may_have_become_secret(finding, edit):
             return ""
         return self._evidence.inputs.redactor.sanitize_text(summary)
@@ -193,7 +193,7 @@ class _AuthorTracker:
         if is_known or finding.is_open or revisions.current:
             return None
 
-        if earlier and earlier[-1].digest:
+        if earlier and earlier[-1].live_hash:
             edit = replace(edit, level=earlier[-1].level)
         if finding.state is not FindingState.RESOLVED or finding.closure.end_note:
             return replace(edit, end=finding.state.value)
@@ -225,7 +225,7 @@ class _AuthorTracker:
 
     def _describe_live_value(self, finding: TrackedFinding, edit: Edit) -> Edit:
         """Return the edit of an open finding's value with what this scan knows. Rules can have changed."""
-        edit = replace(edit, digest=finding.digest, author=finding.attribution.author)
+        edit = replace(edit, live_hash=finding.live_hash, author=finding.attribution.author)
         if reported := self._reported.get(finding.key):
             edit = replace(
                 edit,
@@ -243,14 +243,14 @@ class _AuthorTracker:
         if finding.is_open or edit is not with_author[-1]:
             return False
         if reported := self._reported.get(finding.key):
-            return identify_value(reported) == edit.digest
+            return identify_value(reported) == edit.live_hash
         return edit.is_undo and self._document.covers(finding.logical_id)
 
 
 def _has_value_of_last_revision(finding: TrackedFinding) -> bool:
     """Return whether a finding is open with the value of its last revision, rather than a deploy's step."""
     current = finding.revisions.current
-    return finding.is_open and current is not None and current.digest == finding.digest
+    return finding.is_open and current is not None and current.live_hash == finding.live_hash
 
 
 def _was_undone_without_revision(finding: TrackedFinding) -> bool:
@@ -260,7 +260,7 @@ def _was_undone_without_revision(finding: TrackedFinding) -> bool:
     if finding.state not in (FindingState.RESOLVED, FindingState.OVERWRITTEN):
         return False
     edits = [edit for edit in finding.revisions.edits if edit.seen_at >= finding.timeline.first_seen]
-    return all(edit.digest != finding.digest for edit in edits)
+    return all(edit.live_hash != finding.live_hash for edit in edits)
 
 
 def _may_have_been_quiet(finding: TrackedFinding) -> bool:

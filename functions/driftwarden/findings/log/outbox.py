@@ -33,7 +33,7 @@ class _Marker:
         authors = finding.attribution.author_corrections
         if finding.attribution.who:
             authors += 1
-        return cls(_get_status(finding), f"{finding.level}:{finding.digest}", str(authors))
+        return cls(_get_status(finding), f"{finding.level}:{finding.live_hash}", str(authors))
 
     @classmethod
     def parse(cls, text: str) -> _Marker:

@@ -30,7 +30,7 @@ class AuthorQuery:
     Attributes:
         after: Start of the last scan that did not show the value. If empty, the last deployment is used.
         seen_at: When a scan first showed it.
-        digests: Of a scalar's spellings, or of the scalars in a list or map. None of a masked value.
+        scalar_hashes: Of a scalar's spellings, or of the scalars in a list or map. None of a masked value.
         is_removed: The property or element no longer exists.
         key_parts: For a tag, a list element or a child: hashes of what a request needs to name it.
         added: Hashes of the terms that the expected value lacks (see `queries.py`).
@@ -42,7 +42,7 @@ class AuthorQuery:
 
     after: Timestamp | Literal[""] = ""
     seen_at: Timestamp
-    digests: tuple[str, ...] = ()
+    scalar_hashes: tuple[str, ...] = ()
     is_scalar: bool = False
     is_removed: bool = False
     key_parts: tuple[str, ...] = ()
@@ -162,7 +162,7 @@ class Edit:
     """One revision of a finding: a value, an undo, or another end.
 
     Attributes:
-        digest: See `TrackedFinding`. Empty for an end.
+        live_hash: See `TrackedFinding`. Empty for an end.
         end: The `FindingState` of an end other than an undo, such as `overwritten`. It has no author.
         level: The finding's severity. An override cannot lower it here.
         summary: The redacted sentence about a value that is gone, until that is sent or queued.
@@ -175,7 +175,7 @@ class Edit:
     """
 
     revision: int
-    digest: str = ""
+    live_hash: str = ""
     end: str = ""
     level: SeverityLevel
     seen_at: Timestamp
@@ -190,7 +190,7 @@ class Edit:
     @property
     def is_undo(self) -> bool:
         """Whether someone restored the expected value, without a deploy or a revert."""
-        return not self.digest and not self.end
+        return not self.live_hash and not self.end
 
     @property
     def confirmed_role(self) -> str:

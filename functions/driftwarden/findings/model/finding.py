@@ -97,7 +97,7 @@ class ConfirmedValue:
 
     revision: int
     level: SeverityLevel
-    digest: HexHash
+    live_hash: HexHash
     rule: str = ""
     reason: str = ""
     seen_at: Timestamp
@@ -146,7 +146,7 @@ class TrackedFinding:
         type: The resource type, or `NO_RESOURCE_TYPE`.
         path: The printed property path; empty for a deleted resource.
         masked_id: See `Finding.masked_id`.
-        digest: Identifies the live value (see `identify_value`).
+        live_hash: Identifies the live value (see `identify_value`).
         suppression: For an accepted or ignored finding: by whom, why and until when.
     """
 
@@ -159,7 +159,7 @@ class TrackedFinding:
     state: FindingState
     kind: Kind = Kind.MODIFIED
     level: SeverityLevel
-    digest: HexHash
+    live_hash: HexHash
     suppression: StoredSuppression | None = None
 
     resource: ResourceNames = field(default_factory=ResourceNames)
@@ -235,11 +235,11 @@ class TrackedFinding:
     @property
     def fingerprint(self) -> str:
         """Identifies the finding with its live value, as in `Notice.fingerprint`."""
-        return f"{self.key} {self.digest}"
+        return f"{self.key} {self.live_hash}"
 
     def has_same_acceptance(self, other: "TrackedFinding") -> bool:
         """Return whether one acceptance hides one value in both findings, whatever their logical ids."""
-        fields = attrgetter("type", "path", "digest", "suppression")
+        fields = attrgetter("type", "path", "live_hash", "suppression")
         return bool(fields(self) == fields(other))
 
     @property

@@ -21,7 +21,7 @@ class SentAlert:
     Attributes:
         revision: The revision that it described.
         level: The severity; None for an end or a notice. Use `is_open` to tell.
-        digest: See `TrackedFinding`.
+        live_hash: See `TrackedFinding`.
         is_digest_only: The finding has had no alert since it last opened.
         pending_revisions: Those that had an alert while their author was pending.
         grouping: Why it had no message of its own, such as `cause` or `inventory`; or "".
@@ -31,7 +31,7 @@ class SentAlert:
     revision: int
     at: Timestamp
     level: SeverityLevel | None = None
-    digest: str = ""
+    live_hash: str = ""
     is_digest_only: bool = False
     pending_revisions: tuple[int, ...] = ()
     grouping: str = ""

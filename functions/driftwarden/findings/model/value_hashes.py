@@ -12,7 +12,7 @@ from driftwarden.secrets.output.findings import strip_fingerprints
 
 
 def identify_value(finding: Finding) -> str:
-    """Return the `TrackedFinding.digest` of a finding. The keyed hash tells masked values apart."""
+    """Return the `TrackedFinding.live_hash` of a finding. The keyed hash tells masked values apart."""
     value_hash = hash_shown_value(finding.live)
     if finding.is_masked:
         _, _, keyed_hash = finding.value_hash.partition(":")

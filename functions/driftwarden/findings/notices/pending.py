@@ -110,7 +110,7 @@ def _iter_announced_by_end(before: FindingHistory, after: FindingHistory) -> Ite
     for finding in after.findings:
         value = known_values.get(finding.key)
         if value and finding.state in (FindingState.ACCEPTED, FindingState.IGNORED, FindingState.DECLARED):
-            yield f"{finding.key} {value.digest}"
+            yield f"{finding.key} {value.live_hash}"
 
 
 def _iter_known_as_ignored(before: FindingHistory, after: FindingHistory) -> Iterator[str]:

@@ -30,7 +30,7 @@ def _is_known(account: str, finding: Finding, previous: TrackedFinding | None) -
     """Return whether an earlier scan saw the account in this finding, as before a vendor's upgrade."""
     if previous is None:
         return False
-    if previous.digest == identify_value(finding) or account in previous.assessment.lowered_by:
+    if previous.live_hash == identify_value(finding) or account in previous.assessment.lowered_by:
         return True
     return previous.level is SeverityLevel.CRITICAL and account in previous.value.other_accounts
 

@@ -68,7 +68,7 @@ def _apply_end(previous: TrackedFinding, end: FindingEnd, evidence: ScanEvidence
         routine = find_managing_tool_change(evidence, previous)
         if routine:
             suppression = routine.suppression
-            if identify_value(routine) == previous.digest:
+            if identify_value(routine) == previous.live_hash:
                 # Nothing happened in AWS. An earlier release did not know that the change is routine.
                 finding = skip_end_alert(finding)
 

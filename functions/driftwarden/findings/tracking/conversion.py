@@ -63,14 +63,14 @@ def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
     if document.error is not None:
         cause = document.error.error_class
         assessment = Assessment(rule=cause, release=__version__)
-        yield create_scan_health(SCAN_FAILURE_ID, digest=hash_shown_value(cause), assessment=assessment)
+        yield create_scan_health(SCAN_FAILURE_ID, live_hash=hash_shown_value(cause), assessment=assessment)
         return
 
     if incomplete := list(filter(is_incomplete, document.resources)):
         causes_hash = hash_shown_value([[resource.logical_id, resource.cause] for resource in incomplete])
         yield create_scan_health(
             COVERAGE_GAP_ID,
-            digest=causes_hash,
+            live_hash=causes_hash,
             value=ValueDetails(variant=causes_hash, gaps=hash_gaps(document.resources)),
             assessment=Assessment(release=__version__),
         )
@@ -90,7 +90,7 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
         masked_id=finding.masked_id,
         kind=finding.kind,
         level=finding.severity.level,
-        digest=identify_value(finding),
+        live_hash=identify_value(finding),
         suppression=finding.suppression,
         resource=ResourceNames(
             construct_path=identifiers.get("constructPath", ""), physical_id=identifiers.get("physicalId", "")

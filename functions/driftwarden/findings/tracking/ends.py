@@ -147,7 +147,7 @@ def _find_ignored_overwriter(evidence: ScanEvidence, finding: TrackedFinding) ->
     for other in evidence.find_reported(finding):
         if not (other.suppression and other.suppression.author):
             continue
-        if identify_value(other) != finding.digest or _is_unconfirmed_replacement(finding):
+        if identify_value(other) != finding.live_hash or _is_unconfirmed_replacement(finding):
             return other.suppression.author
     return ""
 
@@ -156,7 +156,7 @@ def _replaces_own_value(finding: TrackedFinding, role: str) -> bool:
     """Return whether the role also wrote the last value before its rule existed."""
     for edit in reversed(finding.revisions.edits):
         if not edit.trusted_roles:
-            return bool(edit.digest) and edit.author is not None and edit.author.role == role
+            return bool(edit.live_hash) and edit.author is not None and edit.author.role == role
         if not (edit.can_wait or edit.is_trusted):
             return False
     return False
@@ -172,6 +172,6 @@ def _is_unconfirmed_replacement(finding: TrackedFinding) -> bool:
     revisions = finding.revisions
     last = revisions.find_edit(revisions.number)
     previous = revisions.find_edit(revisions.number - 1)
-    if last is None or previous is None or not previous.digest:
+    if last is None or previous is None or not previous.live_hash:
         return False
-    return last.can_wait and bool(last.trusted_roles) and previous.digest != last.digest
+    return last.can_wait and bool(last.trusted_roles) and previous.live_hash != last.live_hash

@@ -57,10 +57,10 @@ def follow_gaps(
     if confirmed is None:
         return found
     if not has_new_gap:
-        return replace(found, digest=confirmed.digest)
+        return replace(found, live_hash=confirmed.live_hash)
     if document.during_deployment:
         # The new gaps may end with the deploy, so the next scan compares with the earlier ones.
         value = replace(found.value, gaps=previous.value.gaps)
-        return replace(found, digest=hash_shown_value(found.value.gaps), value=value)
+        return replace(found, live_hash=hash_shown_value(found.value.gaps), value=value)
     # The earlier hash is included, so that a gap which was cleared is news when it returns.
-    return replace(found, digest=hash_shown_value([confirmed.digest, found.value.gaps]))
+    return replace(found, live_hash=hash_shown_value([confirmed.live_hash, found.value.gaps]))

@@ -117,10 +117,10 @@ def _move(finding: TrackedFinding, reported: Finding, document: ScanReport) -> T
     if not _has_same_value(finding, reported):
         return finding
 
-    moved = replace(finding, digest=identify_value(reported))
+    moved = replace(finding, live_hash=identify_value(reported))
     current = finding.revisions.current
-    if current and current.digest == finding.digest:
-        return restate_value(moved, digest=moved.digest)
+    if current and current.live_hash == finding.live_hash:
+        return restate_value(moved, live_hash=moved.live_hash)
     return moved
 
 
@@ -132,4 +132,4 @@ def _has_same_value(finding: TrackedFinding, reported: Finding) -> bool:
     if evidence.is_unchanged:
         return True
     # Two secrets look the same when redacted, so the hash of the real value must not have changed either.
-    return has_redacted_value(finding.digest, reported) and not evidence.has_new_hash
+    return has_redacted_value(finding.live_hash, reported) and not evidence.has_new_hash

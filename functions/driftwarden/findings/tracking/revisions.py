@@ -33,7 +33,9 @@ def confirm_value(finding: TrackedFinding, document: ScanReport) -> TrackedFindi
     """
     current = finding.revisions.current
     is_known = (
-        current is not None and current.digest == finding.digest and current.level.is_at_least(finding.level)
+        current is not None
+        and current.live_hash == finding.live_hash
+        and current.level.is_at_least(finding.level)
     )
     if is_known or not finding.assessment.is_drift or _is_recent_unmanaged_gap(finding, document):
         return _revise(finding, pending_since="")
@@ -45,7 +47,7 @@ def confirm_value(finding: TrackedFinding, document: ScanReport) -> TrackedFindi
 def track_rating(previous: TrackedFinding, finding: TrackedFinding) -> TrackedFinding:
     """Return a reported finding with the revisions that a new rating of its unchanged value needs."""
     current = previous.revisions.current
-    if current is None or current.digest != finding.digest or previous.level is finding.level:
+    if current is None or current.live_hash != finding.live_hash or previous.level is finding.level:
         return finding
     if previous.assessment.release != finding.assessment.release and current.level is previous.level:
         # Nothing happened in AWS if only the rules of a new release rate the value differently.
@@ -84,7 +86,7 @@ def add_value(finding: TrackedFinding, seen: TrackedFinding) -> TrackedFinding:
     value = ConfirmedValue(
         revision=revisions.number + 1,
         level=seen.level,
-        digest=seen.digest,
+        live_hash=seen.live_hash,
         rule=seen.assessment.rule,
         reason=seen.assessment.reason,
         seen_at=seen.timeline.last_seen,

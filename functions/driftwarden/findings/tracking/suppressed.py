@@ -105,7 +105,7 @@ def _suppress(finding: TrackedFinding, suppression: Suppression, before: Finding
 
 def _continue_suppressed(previous: TrackedFinding, finding: TrackedFinding) -> TrackedFinding:
     """Return a suppressed finding with its earlier age, and with its author if the value is the same."""
-    if previous.digest == finding.digest:
+    if previous.live_hash == finding.live_hash:
         finding = replace(finding, attribution=previous.attribution)
     finding = keep_evidence(finding, previous)
     return change_timeline(finding, first_seen=previous.timeline.first_seen)

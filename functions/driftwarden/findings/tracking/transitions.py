@@ -67,7 +67,7 @@ def _update_reported(
     # A value that was suppressed before is no new edit: its acceptance or rule has ended, or is unreadable.
     for old in before.suppressed:
         new = reported.get(old.key)
-        if new is None or new.state is not FindingState.NEW or new.digest != old.digest:
+        if new is None or new.state is not FindingState.NEW or new.live_hash != old.live_hash:
             continue
         if stays_ignored(old, new, evidence):
             del reported[old.key]
@@ -106,7 +106,7 @@ def _update_present(previous: TrackedFinding, found: TrackedFinding) -> TrackedF
 def _continue_open(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
     """Return a finding that was already open as changed, or as persisting with its author."""
     earlier = previous.timeline
-    if previous.digest != found.digest:
+    if previous.live_hash != found.live_hash:
         timeline = replace(found.timeline, first_seen=earlier.first_seen)
         return replace(found, state=FindingState.CHANGED, timeline=timeline)
 
@@ -149,7 +149,7 @@ def _limit_deferral(finding: TrackedFinding, evidence: ScanEvidence) -> TrackedF
 
 def stays_ignored(old: TrackedFinding, new: TrackedFinding, evidence: ScanEvidence) -> bool:
     """Return whether the rules are unknown, and the last valid ones ignored this value at this severity."""
-    is_same = (old.state, old.digest, old.level) == (FindingState.IGNORED, new.digest, new.level)
+    is_same = (old.state, old.live_hash, old.level) == (FindingState.IGNORED, new.live_hash, new.level)
     return evidence.inputs.lacks_rules and is_same
 
 

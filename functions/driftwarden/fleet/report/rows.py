@@ -74,7 +74,7 @@ def _find_oldest_alerts(updates: Iterable[Update]) -> dict[str, str]:
 def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:
     variant = ""
     if not finding.is_scan_health:
-        variant = finding.value.variant or finding.digest
+        variant = finding.value.variant or finding.live_hash
     author = ""
     if finding.attribution.who:
         author = finding.attribution.who.summary

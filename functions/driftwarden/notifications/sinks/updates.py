@@ -104,7 +104,7 @@ def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:
     """Return a closed finding's state, or a text such as `high 2fa85535a67b who 2026-01-01T08:00:00Z`."""
     if not finding.is_open:
         return finding.state.value
-    words = [finding.level.value, finding.digest[:12]]
+    words = [finding.level.value, finding.live_hash[:12]]
     if finding.attribution.who:
         # Finding the author, and each correction (`who1`, `who2`), sends the finding again.
         words.append(f"who{finding.attribution.author_corrections or ''}")

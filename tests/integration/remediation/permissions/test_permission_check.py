@@ -78,7 +78,7 @@ def test_type_or_resource_missing_from_the_configuration_is_reported(sandbox: Sa
     edit_state_machine(sandbox, tracingConfiguration={"enabled": True})
     (refusal,) = plan(sandbox, resource_types=("AWS::SQS::Queue",)).refused
     assert '`extra_write_actions = ["states:UpdateStateMachine"]`' in refusal.reason
-    (step,) = plan(sandbox, resource_digests=("other",)).resources
+    (step,) = plan(sandbox, resource_hashes=("other",)).resources
     assert "newer than `state_file`" in step.warnings[0]
 
 

@@ -21,7 +21,7 @@ from tests.support.scan.fake_cloudtrail import NOW, TIMEOUT
 from tests.support.tables import table
 
 SEEN = "2026-03-01T11:00:00Z"
-DIGEST = identify_value(TIMEOUT)
+LIVE_HASH = identify_value(TIMEOUT)
 MEDIUM = SeverityLevel.MEDIUM
 CRITICAL = SeverityLevel.CRITICAL
 
@@ -33,9 +33,9 @@ def name_author(person: str, state: AuthorState = AuthorState.UNCONFIRMED, role:
 TOOL = name_author("job", AuthorState.CONFIRMED, "Tool")
 ANN = name_author("ann")
 NOBODY = Author(state=AuthorState.PENDING)
-EDIT = Edit(revision=1, digest=DIGEST, level=MEDIUM, seen_at=SEEN, author=TOOL)
+EDIT = Edit(revision=1, live_hash=LIVE_HASH, level=MEDIUM, seen_at=SEEN, author=TOOL)
 UNDO = Edit(revision=2, level=MEDIUM, seen_at=SEEN, author=NOBODY)
-VALUE = ConfirmedValue(revision=1, level=MEDIUM, digest=DIGEST, seen_at=SEEN)
+VALUE = ConfirmedValue(revision=1, level=MEDIUM, live_hash=LIVE_HASH, seen_at=SEEN)
 OPEN = TrackedFinding(
     key="key",
     logical_id="Orders",
@@ -43,7 +43,7 @@ OPEN = TrackedFinding(
     path="VisibilityTimeout",
     state=FindingState.PERSISTING,
     level=MEDIUM,
-    digest=DIGEST,
+    live_hash=LIVE_HASH,
     timeline=Timeline(first_seen=SEEN, last_seen=NOW, since=SEEN),
     evidence=TrackedEvidence(observation=Observation(expected=30)),
     revisions=Revisions(number=1, values=(VALUE,)),
@@ -161,9 +161,9 @@ def test_wait(finding: TrackedFinding, reported: Any, can_wait: bool) -> None:
             replace(OPEN, revisions=Revisions(number=2, values=(replace(VALUE, revision=2),), edits=(EDIT,))),
             [(1, ANN), (2, None)],
         ),
-        "step of a deploy": (replace(OPEN, digest="0"), []),
+        "step of a deploy": (replace(OPEN, live_hash="0"), []),
         "step of a deploy after an edit": (
-            replace(OPEN, digest="0", revisions=replace(OPEN.revisions, edits=(EDIT,))),
+            replace(OPEN, live_hash="0", revisions=replace(OPEN.revisions, edits=(EDIT,))),
             [(1, ANN)],
         ),
         "no revision yet": (replace(OPEN, revisions=Revisions()), []),

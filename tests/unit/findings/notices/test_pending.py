@@ -50,8 +50,8 @@ RULE = Suppression(kind=SuppressionKind.RULE)
 OTHER_STACK = Suppression(kind=SuppressionKind.OTHER_STACK, by="stack B")
 HIDDEN = make_scan(make_edited_queue(RULE))
 (HIDDEN_NOTICE,) = iter_suppression_notices(HIDDEN)
-IGNORED = make_finding(state=FindingState.IGNORED, digest=identify_value(HIDDEN.findings[0]))
-EARLIER_VALUE = replace(IGNORED, digest="0")
+IGNORED = make_finding(state=FindingState.IGNORED, live_hash=identify_value(HIDDEN.findings[0]))
+EARLIER_VALUE = replace(IGNORED, live_hash="0")
 EARLIER_NOTICE = HIDDEN_NOTICE.model_copy(update={"fingerprint": EARLIER_VALUE.fingerprint})
 
 

@@ -48,7 +48,7 @@ RULE = Suppression(kind=SuppressionKind.RULE)
 BY_ROLE = make_scan(make_edited_queue(replace(RULE, author="release")))
 ROUTINE = make_scan(make_edited_queue(replace(RULE, managed_by="eksctl")))
 IGNORED = make_scan(make_edited_queue(RULE))
-SAME_VALUE = replace(OPEN, digest=identify_value(IGNORED.findings[0]))
+SAME_VALUE = replace(OPEN, live_hash=identify_value(IGNORED.findings[0]))
 UNLISTED = Gap(path=("Children",), cause=GapCause.UNLISTED, fixable=True)
 DENIED = Gap(path=("Tags",), fixable=True)
 NO_ID = UnknownValue(path=(), reason="unknown")
@@ -213,7 +213,7 @@ def test_end_needs_an_alert(
     "finding, fields, number, pending_since",
     {
         "unchanged": (OPEN, {}, 1, ""),
-        "changed": (replace(OPEN, digest="2"), {}, 2, ""),
+        "changed": (replace(OPEN, live_hash="2"), {}, 2, ""),
         "raised": (replace(OPEN, level=CRITICAL), {}, 2, ""),
         "only listed": (make_finding(is_drift=False), {}, 0, ""),
         "during a deploy": (make_finding(), DEPLOYING, 0, NOW),
@@ -225,7 +225,12 @@ def test_end_needs_an_alert(
             0,
             EARLIER,
         ),
-        "changed during another deploy": (make_finding(HIGH, digest="2", awaits_deployment=True), {}, 2, ""),
+        "changed during another deploy": (
+            make_finding(HIGH, live_hash="2", awaits_deployment=True),
+            {},
+            2,
+            "",
+        ),
     },
 )
 def test_value_gets_a_revision(finding: TrackedFinding, fields: Any, number: int, pending_since: str) -> None:
@@ -263,7 +268,7 @@ def test_end_gets_a_revision(finding: TrackedFinding, state: FindingState, field
     "previous, changes, rating",
     {
         "new release": (OPEN, {"level": CRITICAL, "release": "next"}, (1, CRITICAL)),
-        "new release and value": (OPEN, {"level": CRITICAL, "release": "next", "digest": "2"}, (1, HIGH)),
+        "new release and value": (OPEN, {"level": CRITICAL, "release": "next", "live_hash": "2"}, (1, HIGH)),
         "same release": (OPEN, {"level": CRITICAL}, (1, HIGH)),
         "critical again": (
             make_finding(CRITICAL, level=HIGH),

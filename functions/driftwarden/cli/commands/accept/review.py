@@ -73,7 +73,7 @@ def _read_reported_finding(
     if not (finding and report and report.state):
         raise _build_outdated_report_error(session, stored.stack)
     # The user reviews the report's value, so it must be the one that the history has.
-    if not (declaration_hash and has_redacted_value(tracked.digest, finding)):
+    if not (declaration_hash and has_redacted_value(tracked.live_hash, finding)):
         raise _build_outdated_report_error(session, stored.stack)
     # All masked values look alike, so without an alert the user cannot know that this is a new one.
     if finding.is_masked and _has_unsent_change(stored.history, tracked):

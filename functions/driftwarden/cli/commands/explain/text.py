@@ -232,7 +232,7 @@ def _iter_next_steps(
 def _add_status(details: ResourceDetails, finding: Finding) -> Finding:
     """Add the author that the scanner found for this value, so that `ignore` is offered for its role."""
     for tracked in details.tracked:
-        is_same = (tracked.path, tracked.digest) == (format_path(finding.path), identify_value(finding))
+        is_same = (tracked.path, tracked.live_hash) == (format_path(finding.path), identify_value(finding))
         if tracked.is_open and is_same:
             return replace(finding, status=tracked.status)
     return finding

@@ -144,7 +144,7 @@ class AuthorFinder:
         if previous is None:
             return _get_deployment_time(self.state)
         release = previous.attribution.who
-        if release is None or previous.digest == hash_shown_value(preceding):
+        if release is None or previous.live_hash == hash_shown_value(preceding):
             return ""
         return max(release.time, _get_deployment_time(self.state))
 
@@ -339,7 +339,7 @@ def _has_same_value(tracked: TrackedFinding, finding: Finding) -> bool:
         return False
     if finding.evidence and finding.evidence.previous_key == tracked.key and finding.evidence.is_unchanged:
         return True
-    return tracked.digest == identify_value(finding)
+    return tracked.live_hash == identify_value(finding)
 
 
 class AuthorCache:

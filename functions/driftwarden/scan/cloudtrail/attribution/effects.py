@@ -140,7 +140,7 @@ def _find_property_effect(
         return _rate_element(record, declaration, path, query)
     if _has_other_policy(request, query):
         return Effect.OTHER_VALUE
-    if written is OTHER_KEYS and query.digests:
+    if written is OTHER_KEYS and query.scalar_hashes:
         return Effect.POSSIBLE
     return Effect.HIDDEN_VALUE
 
@@ -159,7 +159,7 @@ def _compare_written_value(written: Any, query: AuthorQuery) -> Effect:
         return Effect.HIDDEN_VALUE
     hashes = hash_scalars(written)
     if query.is_scalar and is_scalar(written):
-        if hashes.issubset(query.digests):
+        if hashes.issubset(query.scalar_hashes):
             return Effect.SAME_VALUE
         return Effect.OTHER_VALUE
 
@@ -168,7 +168,7 @@ def _compare_written_value(written: Any, query: AuthorQuery) -> Effect:
     lacks_addition = terms and query.added and terms.isdisjoint(query.added)
     if lacks_addition or _lacks_removal(terms, query):
         return Effect.OTHER_VALUE
-    if hashes.issubset(query.digests) or hashes.issuperset(query.digests):
+    if hashes.issubset(query.scalar_hashes) or hashes.issuperset(query.scalar_hashes):
         return Effect.HIDDEN_VALUE
     return Effect.OTHER_VALUE
 
@@ -205,7 +205,7 @@ def _rate_element(record: Record, declaration: ResourceType, path: Path, query: 
         return Effect.SAME_VALUE
     if not query.is_scalar:
         return Effect.HIDDEN_VALUE
-    if hash_scalars(request).isdisjoint(query.digests):
+    if hash_scalars(request).isdisjoint(query.scalar_hashes):
         return Effect.OTHER_VALUE
     return Effect.SAME_VALUE
 

@@ -51,7 +51,7 @@ def build_query(path: Path, live: Any, expected: Any, *, after: str, seen_at: st
     if isinstance(live, str) and live.startswith("arn:"):
         # A request can name a resource without its ARN, such as the task definition `shop:7`.
         hashes |= hash_scalars(live.rpartition("/")[2])
-    return replace(query, digests=tuple(sorted(hashes)), is_scalar=is_scalar(live))
+    return replace(query, scalar_hashes=tuple(sorted(hashes)), is_scalar=is_scalar(live))
 
 
 def _hash_key_parts(path: Path, element: Any) -> tuple[str, ...]:

@@ -120,7 +120,7 @@ def _compare_shown_value(
 ) -> LiveValue:
     """Compare a value that no hash identified with the finding's, in the form that a report shows."""
     shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
-    if MASK not in str(shown) and hash_shown_value(shown) == (finding.revisions.current or finding).digest:
+    if MASK not in str(shown) and hash_shown_value(shown) == (finding.revisions.current or finding).live_hash:
         return LiveValue(path, value, is_changed=False)
 
     # A finding leaves out the elements that other resources add, so its hash is not that of the list.

@@ -149,7 +149,7 @@ def continue_from(trail: FakeCloudTrail, author: Author | None, **fields: Any) -
         path="VisibilityTimeout",
         attribution=Attribution(author=author, edited_after=SINCE),
         timeline=Mock(since=NOW, last_seen="2026-03-01T12:10:00Z"),
-        **{"digest": identify_value(TIMEOUT), "suppression": None} | fields,
+        **{"live_hash": identify_value(TIMEOUT), "suppression": None} | fields,
     )
     history = Mock(suppressed=[], open_findings=[tracked], get_read_time=lambda _: NOW)
     return trail.create_finder(history=history, now=LATER)
@@ -164,11 +164,11 @@ CONFIRMED = Author(state=AuthorState.CONFIRMED, role="Release")
     "fields, evidence, is_kept",
     {
         "same value": ({}, None, True),
-        "other value": ({"digest": "0"}, None, False),
+        "other value": ({"live_hash": "0"}, None, False),
         "other secret": ({}, {"has_new_hash": True}, False),
-        "same secret": ({"digest": "0"}, {}, True),
-        "same secret of another finding": ({"digest": "0"}, {"previous_key": "other"}, False),
-        "secret that may differ": ({"digest": "0"}, {"is_unchanged": False}, False),
+        "same secret": ({"live_hash": "0"}, {}, True),
+        "same secret of another finding": ({"live_hash": "0"}, {"previous_key": "other"}, False),
+        "secret that may differ": ({"live_hash": "0"}, {"is_unchanged": False}, False),
     },
 )
 def test_final_author_is_kept_for_the_same_value(fields: Any, evidence: Any, is_kept: bool) -> None:
@@ -273,30 +273,31 @@ def test_late_writer_of_a_replaced_value_is_named(
     },
 )
 def test_revision_from_before_the_last_scan(replaced: int, registered_at: str, roles: list[str]) -> None:
-    finding = replace(TIMEOUT, logical_id="Web", path=("TaskDefinition",))
+    path: Any = ("TaskDefinition",)
     live: Any = FAMILY + "web:7"
+    finding = replace(TIMEOUT, logical_id="Web", path=path, live=live)
     update = sign(build_service_update("web", taskDefinition=live), "Release", "12:10")
     trail = FakeCloudTrail(update, register("web:6", "Admin", registered_at))
     writer = Writer(person="job", event="UpdateService", time="2026-03-01T11:30:00Z")
     previous = Mock(
         logical_id="Web",
         path="TaskDefinition",
-        digest=hash_shown_value(f"{FAMILY}web:{replaced}"),
+        live_hash=hash_shown_value(f"{FAMILY}web:{replaced}"),
         attribution=Attribution(author=Author(state=AuthorState.UNCONFIRMED, identities=(writer,))),
     )
     history = Mock(suppressed=[], open_findings=[previous], get_read_time=lambda _: NOW)
     finder = trail.create_finder(SERVICE, history=history, now=LATER)
-    assert list_roles(finder.find(replace(finding, live=live))) == roles
+    assert list_roles(finder.find(finding)) == roles
 
 
 def test_replaced_value_without_an_author_adds_no_writer() -> None:
-    finder = continue_from(FakeCloudTrail(set_timeout(120, time="12:10")), None, digest="0")
+    finder = continue_from(FakeCloudTrail(set_timeout(120, time="12:10")), None, live_hash="0")
     assert finder.find(TIMEOUT).confirmed_role == "Release"
 
 
 def test_writer_of_a_replaced_value_does_not_count_against_the_next_one() -> None:
     author = FakeCloudTrail(RELEASE).look_up(since=SINCE)
-    finder = continue_from(FakeCloudTrail(RELEASE, set_timeout(120, "Other", "12:10")), author, digest="0")
+    finder = continue_from(FakeCloudTrail(RELEASE, set_timeout(120, "Other", "12:10")), author, live_hash="0")
     assert finder.find(TIMEOUT).confirmed_role == "Other"
 
 

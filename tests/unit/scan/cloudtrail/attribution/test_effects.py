@@ -392,4 +392,4 @@ def test_unreadable_request(fields: dict[str, Any], effect: Effect) -> None:
 @table("live", {"masked": "***", "many scalars": MANY})
 def test_query_does_not_describe(live: Any) -> None:
     query = build_query(("Layers",), live, ["***"], after="", seen_at="")
-    assert (query.digests, query.added, query.removed) == ((), (), ())
+    assert (query.scalar_hashes, query.added, query.removed) == ((), (), ())
