@@ -86,6 +86,8 @@ def _enter(screen: int, answers: list[str]) -> None:
     if answer == CTRL_C:
         # The terminal would send this signal if it were the controlling terminal of the test process.
         _interrupt_prompt()
+        # A signal that arrives just before the read is handled only when the read returns.
+        os.write(screen, CTRL_D.encode())
     elif answer == CTRL_D:
         os.write(screen, answer.encode())
     else:
