@@ -112,7 +112,7 @@ def find_wrong_findings(report: StackReport, expected_report: StackReport) -> li
     """List unexpected findings, other than `notCompared` ones that name the failed operation."""
     expected = {resource.logical_id: resource for resource in expected_report.resources}
     wrong = []
-    for resource in report.resources:
+    for resource in map(remove_optional_denials, report.resources):
         name = resource.logical_id
         findings = list_findings(report, name)
         is_compared = resource == expected[name] or lacks_only_children(resource, expected[name])
@@ -123,6 +123,12 @@ def find_wrong_findings(report: StackReport, expected_report: StackReport) -> li
         if not is_right and (findings or not names_its_operation(resource)):
             wrong.append(f"{name}: {resource.outcome} {resource.reason} {findings}")
     return wrong
+
+
+def remove_optional_denials(resource: ResourceResult) -> ResourceResult:
+    """A denied optional read adds a gap that is not fixable. It must change nothing else."""
+    gaps = [gap for gap in resource.gaps if gap.fixable or "AccessDenied" not in gap.reason]
+    return replace(resource, gaps=tuple(gaps))
 
 
 def list_findings(report: StackReport, logical_id: str) -> list[Finding]:
@@ -156,6 +162,14 @@ def test_intermittent_faults_cause_no_wrong_finding(
     harness.proxy.set_plan(inject_randomly(KINDS[kind], seed=20, share=share, matches=is_resource_read))
     report = harness.scan(STACK)
     assert harness.proxy.faulted, "no fault was injected"
+    assert find_wrong_findings(report, expected_report) == []
+
+
+def test_denied_optional_read_is_named(expected_report: StackReport, harness: FaultHarness) -> None:
+    harness.proxy.set_plan(inject_always(KINDS["denied"], lambda exchange: exchange.path.endswith("?abac")))
+    report = harness.scan(STACK)
+    (bucket,) = (resource for resource in report.resources if resource.logical_id == "Bucket")
+    assert [gap.path for gap in bucket.gaps if "s3:GetBucketAbac" in gap.reason] == [("AbacStatus",)]
     assert find_wrong_findings(report, expected_report) == []
 
 
