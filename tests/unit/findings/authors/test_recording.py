@@ -10,12 +10,12 @@ import pytest
 
 from driftwarden.core.evidence import Observation
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.findings.authors.recording import MAX_EDITS, track_authors
 from driftwarden.findings.model.edits import Author, AuthorState, Edit, Writer
 from driftwarden.findings.model.finding import ConfirmedValue, FindingState, Revisions, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.parts import Attribution, Timeline, TrackedEvidence
+from driftwarden.findings.model.parts import Assessment, Attribution, Timeline, TrackedEvidence
 from driftwarden.findings.model.value_hashes import identify_value
 from tests.support.scan.fake_cloudtrail import NOW, TIMEOUT
 from tests.support.tables import table
@@ -224,3 +224,34 @@ def test_only_the_latest_edits_are_kept() -> None:
     edits = [replace(EDIT, revision=number) for number in range(1, MAX_EDITS + 1)]
     recorded = track(close(*edits, number=MAX_EDITS + 1), None, None).revisions.edits
     assert [edit.revision for edit in recorded] == list(range(2, MAX_EDITS + 2))
+
+
+UNDONE_DURING_DEPLOY = replace(
+    OPEN,
+    state=FindingState.RESOLVED,
+    assessment=Assessment(rule_roles=("Tool",)),
+    attribution=Attribution(author=ANN),
+    evidence=TrackedEvidence(observation=Observation(expected=30, is_provisional=True)),
+    revisions=Revisions(),
+)
+
+
+@table(
+    "fields, source, is_sent",
+    {
+        "undone": ({}, SourceKind.CLOUDFORMATION, True),
+        "overwritten": ({"state": FindingState.OVERWRITTEN}, SourceKind.CLOUDFORMATION, True),
+        "declared": ({"state": FindingState.DECLARED}, SourceKind.CLOUDFORMATION, False),
+        "cdkd": ({}, SourceKind.CDKD, False),
+        "no rule": ({"assessment": Assessment()}, SourceKind.CLOUDFORMATION, False),
+        "no drift": (
+            {"assessment": Assessment(rule_roles=("Tool",), is_drift=False)},
+            SourceKind.CLOUDFORMATION,
+            False,
+        ),
+        "seen outside a deploy": ({"evidence": OPEN.evidence}, SourceKind.CLOUDFORMATION, False),
+    },
+)
+def test_value_that_ended_during_a_deploy(fields: Any, source: SourceKind, is_sent: bool) -> None:
+    finding = track(replace(UNDONE_DURING_DEPLOY, **fields), None, create_source(), ref=Mock(source=source))
+    assert bool(finding.revisions.values) is is_sent

@@ -290,6 +290,20 @@ def test_revision_from_before_the_last_scan(replaced: int, registered_at: str, r
     assert list_roles(finder.find(finding)) == roles
 
 
+@table(
+    "declared, roles", {"skipped revision": (5, ["Release", "Admin"]), "declared revision": (6, ["Release"])}
+)
+def test_first_release_is_searched_back_to_the_deploy(declared: int, roles: list[str]) -> None:
+    fields: dict[str, Any] = {
+        "path": ("TaskDefinition",),
+        "live": FAMILY + "web:7",
+        "expected": f"{FAMILY}web:{declared}",
+    }
+    update = sign(build_service_update("web", taskDefinition=FAMILY + "web:7"), "Release", "11:30")
+    finder = FakeCloudTrail(update, register("web:6", "Admin", "10:30")).create_finder(SERVICE, SINCE)
+    assert list_roles(finder.find(replace(TIMEOUT, logical_id="Web", **fields))) == roles
+
+
 def test_replaced_value_without_an_author_adds_no_writer() -> None:
     finder = continue_from(FakeCloudTrail(set_timeout(120, time="12:10")), None, live_hash="0")
     assert finder.find(TIMEOUT).confirmed_role == "Release"
