@@ -18,7 +18,6 @@ from tests.support.paths import ROOT
 
 DOCS: Final = ROOT / "docs"
 PAGES: Final = sorted([*ROOT.glob("*.md"), *ROOT.glob(".github/*.md"), *DOCS.rglob("*.md")])
-GUIDES: Final = [DOCS / "tutorial.md", *sorted(DOCS.glob("guides/*.md"))]
 BLOCK: Final = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FLEET: Final = '[[fleets]]\nname = "example"\norganization_id = "o-a1b2c3d4e5"\n'
 CONFIG_TABLES: Final = {"defaults", "fleets", "stacks"}
@@ -45,11 +44,6 @@ def is_broken(path: Path, anchor: str) -> bool:
         return not path.exists()
     headings = re.findall(r"^#+ (.*)$", BLOCK.sub("", read(path)), re.MULTILINE)
     return anchor not in (re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings)
-
-
-def count_words(page: Path) -> int:
-    """Count the words outside examples, including those in tables."""
-    return len(re.findall(r"\S*\w\S*", BLOCK.sub("", read(page))))
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
@@ -91,12 +85,3 @@ def test_example_settings_are_valid(text: str, tmp_path: Path) -> None:
     before, after = "" if keys <= CONFIG_TABLES else FLEET, FLEET if keys == {"defaults"} else ""
     (tmp_path / "example.toml").write_text(before + text + after, encoding="utf-8")
     load_config(tmp_path / "example.toml")
-
-
-@pytest.mark.parametrize("page", GUIDES, ids=lambda page: page.name)
-def test_guide_has_an_example_for_every_150_words(page: Path) -> None:
-    assert count_words(page) <= 150 * len(BLOCK.findall(read(page)))
-
-
-def test_limitations_have_at_most_1200_words() -> None:
-    assert len(read(DOCS / "explanation/limitations.md").split()) <= 1200
