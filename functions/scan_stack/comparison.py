@@ -16,7 +16,7 @@ from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from runtime.function import redactor
 from scan_stack.context import ScanContext
 from scan_stack.rules import RecordedRules
-from scan_stack.session import create_action_clients
+from scan_stack.session import create_scan_clients
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,7 +73,7 @@ def _allows_revert(context: ScanContext, report: StackReport) -> bool:
     # Only a scan with findings spends requests on a member account's role.
     if event.role_arn == environment.own_reader_arn or not report.findings:
         return True
-    return not is_role_missing(create_action_clients(event, "iam:GetRole"))
+    return not is_role_missing(create_scan_clients(event))
 
 
 def get_owner(context: ScanContext, state: StackState | None) -> str | None:

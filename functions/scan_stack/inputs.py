@@ -22,7 +22,7 @@ from scan_stack.context import ScanContext
 from scan_stack.partial import MAX_POSTPONEMENTS
 from scan_stack.rules import RecordedRules
 from scan_stack.selection import list_read_services
-from scan_stack.session import create_resource_clients, create_state_clients
+from scan_stack.session import create_scan_clients
 
 
 def build_inputs(context: ScanContext, state: StackState, rules: RecordedRules) -> ScanInputs:
@@ -79,9 +79,9 @@ def _is_deleted(event: ScanEvent, finding: TrackedFinding) -> bool:
     if not record.physical_id or MASK in f"{record.physical_id} {seen.references}":
         return False
     try:
-        # The scan's session allows only the types that the stack still has.
-        clients = create_resource_clients(event, [record], create_state_clients(event))
-        access = ReadAccess(region=event.region, clients=clients, rate_limiter=RateLimiter())
+        access = ReadAccess(
+            region=event.region, clients=create_scan_clients(event), rate_limiter=RateLimiter()
+        )
         return read_resource(record, access, {}) == DeletedResource()
     except ConfigurationError as error:
         logger.warning("Could not check whether a removed resource still exists: %s", error)

@@ -47,7 +47,7 @@ from scan_stack.nested import is_declared_by_parent
 from scan_stack.partial import ScanSkipped, postpone_if_deploying
 from scan_stack.rules import RecordedRules, record_rules, record_trusted_accounts
 from scan_stack.selection import select_resources
-from scan_stack.session import create_resource_clients, create_state_clients
+from scan_stack.session import create_scan_clients
 
 _PUBLISH_MARGIN: Final = timedelta(seconds=90)
 """Time reserved for finishing the requests in flight, storing the report and publishing the alert."""
@@ -99,8 +99,8 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
 
         return compare_unmanaged(context, deadline)
 
-    state_clients = create_state_clients(event)
-    store = _open_store(context, state_clients)
+    clients = create_scan_clients(event)
+    store = _open_store(context, clients)
     if event.is_event_scan:
         postpone_if_deploying(event, store.get_lock_status(event.ref).activity)
 
@@ -115,13 +115,12 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
     if state is None and (event.is_event_scan or event.services):
         raise ScanSkipped(reason="the stack no longer exists, which its next full scan reports")
     if state is None:
-        return _describe_destroyed(context, snapshots, state_clients)
+        return _describe_destroyed(context, snapshots, clients)
 
     # 2. Choose the resources to read, and how to compare them.
     selector = select_resources(event, state)
     rule_file = loading_rules.result()
     usage = RuleUsage()
-    clients = create_resource_clients(event, state.records.values(), state_clients)
     event_history = EventHistory(clients, deadline, partial(_load_marks, snapshots.bucket, event.fleet))
     settings = replace(
         _build_settings(event, event_history, snapshots),
@@ -249,14 +248,14 @@ def _load_marks(bucket: ReportBucket, fleet: str) -> list[RegionMarks]:
     return load_cached_inventory(bucket, fleet).marks
 
 
-def _open_store(context: ScanContext, state_clients: Clients) -> StackSource:
+def _open_store(context: ScanContext, clients: Clients) -> StackSource:
     """Return the source of the event's stack."""
     event = context.event
     environment = context.environment
-    storage = IndexStorage(get_default_clients(), environment.reports_bucket, state_clients.account_id)
+    storage = IndexStorage(get_default_clients(), environment.reports_bucket, clients.account_id)
     return open_source(
         event.ref.source,
-        state_clients,
+        clients,
         state_bucket=event.state_bucket,
         state_prefix=event.state_prefix or DEFAULT_PREFIX,
         control_bucket=environment.control_bucket,
@@ -279,12 +278,12 @@ def _load_state(store: StackSource, event: ScanEvent) -> StackState | None:
         return None
 
 
-def _describe_destroyed(context: ScanContext, snapshots: SnapshotStore, state_clients: Clients) -> Comparison:
+def _describe_destroyed(context: ScanContext, snapshots: SnapshotStore, clients: Clients) -> Comparison:
     """Return the scan of an empty stack, which closes its findings in the history and in every sink."""
     event = context.event
     state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(etag=""))
     report = StackReport(ref=event.ref, warnings=("The stack was destroyed: its state no longer exists.",))
-    event_history = EventHistory(create_resource_clients(event, (), state_clients))
+    event_history = EventHistory(clients)
     return Comparison(
         document=build_report(context, report).model_copy(update={"destroyed": True}),
         owner=get_owner(context, None),

@@ -22,7 +22,7 @@ from driftwarden.reports.storage.keys import SCAN_LOG
 from runtime.function import log_error
 from scan_stack.comparison import Comparison
 from scan_stack.context import ScanContext
-from scan_stack.session import create_action_clients
+from scan_stack.session import create_scan_clients
 from scan_stack.storage import StoredScan
 
 if TYPE_CHECKING:
@@ -111,8 +111,7 @@ def _send_to_sinks(
     sinks: list[Sink] = []
     # Security Hub accepts findings only from the stack's account and region.
     if event.security_hub and document.is_state_missing:
-        hub_clients = create_action_clients(event, "securityhub:BatchImportFindings")
-        sinks.append(SecurityHubSink(hub_clients, event.region))
+        sinks.append(SecurityHubSink(create_scan_clients(event), event.region))
     elif event.security_hub and comparison.author_finder:
         sinks.append(SecurityHubSink(comparison.author_finder.events.clients, event.region))
     if event.event_bus:

@@ -32,7 +32,7 @@ from scan_stack.context import ScanContext
 from scan_stack.inputs import build_inputs
 from scan_stack.rules import record_rules
 from scan_stack.selection import select_resources
-from scan_stack.session import create_state_clients
+from scan_stack.session import create_scan_clients
 
 
 def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
@@ -44,7 +44,7 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
     """
     event = context.event
     bucket = context.bucket
-    clients = create_state_clients(event)
+    clients = create_scan_clients(event)
     control = open_control_store(
         get_default_clients(), context.environment.control_bucket, clients.account_id
     )

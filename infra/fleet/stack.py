@@ -11,7 +11,6 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_scheduler_targets as targets
 from constructs import Construct
 
-from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment.lookup import FleetScanTarget
@@ -168,9 +167,6 @@ class FleetInfrastructure(Construct):
                 "OWN_READER_ARN": self._reader.role_arn,
                 "SNAPSHOT_KEY_ARN": self._shared.key.key_arn,
                 **build_owner_topic_environment(self._shared.defaults),
-                EXTRA_READ_ACTIONS_ENV_VAR: " ".join(
-                    sorted({action for fleet in self._fleets for action in fleet.extra_read_actions})
-                ),
                 # Per-stack metrics would dominate the cost.
                 "METRICS": "none",
             },

@@ -1,4 +1,4 @@
-"""Policies for roles that read all stacks of an account. Session policies narrow them per scan."""
+"""Policies for roles that read all stacks of an account."""
 
 from __future__ import annotations
 

@@ -15,7 +15,6 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
-from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.installation import INSTALLATION_ENV_VAR
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment.lookup import has_own_name
@@ -136,7 +135,6 @@ class ScannerFunction(Construct):
         optional = {}
         if self.watched.role_arn:
             optional[EXTERNAL_ID_ENV_VAR] = defaults.external_id
-            optional[EXTRA_READ_ACTIONS_ENV_VAR] = " ".join(self.watched.extra_read_actions)
         if defaults.heartbeat_url:
             optional["HEARTBEAT_URL"] = defaults.heartbeat_url
 

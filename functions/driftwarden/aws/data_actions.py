@@ -5,11 +5,8 @@ IAM ignores the case of action names, and some registry schemas write `s3:getObj
 
 from __future__ import annotations
 
-import os
 import re
 from typing import Final
-
-from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 
 DATA_READ_ACTION: Final = re.compile(
     r"[\w-]+:Get(?:Object\w*|Item|SecretValue|\w*Token|StreamKey|Content)", re.IGNORECASE
@@ -26,9 +23,3 @@ def is_data_action(action: str) -> bool:
     """Return whether the default role lacks an action on purpose."""
     named = {name.lower() for name in (*OPT_IN_ACTIONS, "kms:Decrypt")}
     return action.lower() in named or DATA_READ_ACTION.fullmatch(action) is not None
-
-
-def is_withheld(action: str) -> bool:
-    """Return whether a scanner's denial is intended: the action reads data, and is not in its settings."""
-    granted = os.environ.get(EXTRA_READ_ACTIONS_ENV_VAR, "").lower().split()
-    return is_data_action(action) and action.lower() not in granted

@@ -9,9 +9,6 @@ from typing import Final
 
 from driftwarden.core.installation import Installation, get_installation, join_advice
 
-EXTRA_READ_ACTIONS_ENV_VAR: Final = "EXTRA_READ_ACTIONS"
-"""Holds the configured `extra_read_actions`, separated by spaces, for the scanner's session policies."""
-
 READ_ACTION_PATTERN: Final = (
     r"[a-z0-9-]+:(?:GET|(?:Admin|Batch)?(?:Describe|Get|List|Lookup|Search|View)[A-Za-z0-9]*)"
     "|s3express:CreateSession"

@@ -14,7 +14,6 @@ from driftwarden.core.model import ResourceState
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_session_policy
 from driftwarden.remediation.permissions.actions import (
-    build_read_session_policy,
     list_default_types,
     list_read_actions,
     list_removal_actions,
@@ -81,7 +80,7 @@ def test_default_roles_read_every_type(assembly: Path, role: str) -> None:
     assert SimulatedRole(assembly, role).list_denied(map(build_request, actions)) == []
 
 
-def test_role_and_scan_session_allow_every_read_request(assembly: Path) -> None:
+def test_role_allows_every_read_request(assembly: Path) -> None:
     """Readers, batches and child listings can send only the operations that they declare."""
     requests: list[Request] = []
     for spec in list_types():
@@ -93,8 +92,7 @@ def test_role_and_scan_session_allow_every_read_request(assembly: Path) -> None:
             for calls in (reader.calls, reader.extra_read_calls, reader.batches)
             for call in calls
         }
-        session = build_read_session_policy([spec.name])
-        requests += (build_request(action, session=session) for action in actions)
+        requests += map(build_request, actions)
     assert SimulatedRole(assembly, "driftwardenreader").list_denied(requests) == ["s3express:CreateSession"]
 
 

@@ -25,7 +25,7 @@ LAZY_MODULES: Final = {
     "driftwarden.notifications.alert.message": "most scans send no alert",
     "driftwarden.cli": "the scanner does not use the CLI",
     "driftwarden.notifications.sinks.base": "most stacks have no sinks",
-    "driftwarden.remediation.permissions.actions": "only assumed roles need a session policy",
+    "driftwarden.remediation.permissions.actions": "a scan derives no IAM policy",
     "driftwarden.resources.services.s3": "service modules are imported on first use",
     "driftwarden.reports.formats.csv": "one format is written",
     "driftwarden.compare.severity.classify": "clean resources need no severity",

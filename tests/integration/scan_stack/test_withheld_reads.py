@@ -10,7 +10,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-from driftwarden.aws.data_actions import is_withheld
+from driftwarden.aws.data_actions import is_data_action
 from tests.support.cloudformation.account import Account, get_states
 
 Scanner = Callable[..., list[Any]]
@@ -94,8 +94,6 @@ def test_variables_that_become_unreadable_alert_and_keep_their_finding(
     assert get_states(account) == ["unknown"]
 
 
-def test_action_is_withheld_in_any_case_unless_it_was_granted(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert is_withheld("s3:getObject")
-    assert is_withheld("cognito-idp:adminGetUser")
-    monkeypatch.setenv("EXTRA_READ_ACTIONS", "cognito-idp:AdminGetUser")
-    assert not is_withheld("cognito-idp:adminGetUser")
+def test_data_action_is_recognized_in_any_case() -> None:
+    assert is_data_action("s3:getObject")
+    assert is_data_action("cognito-idp:adminGetUser")

@@ -89,7 +89,8 @@ class MemoryAccount(MemoryAws):
         monkeypatch.setattr("botocore.client.BaseClient._make_api_call", lambda _, *call: self.call(*call))
         monkeypatch.setenv("OWN_READER_ARN", f"arn:aws:iam::{ACCOUNT}:role/driftwarden-own")
         # The account ignores credentials, and new clients for each scan would take most of a run's time.
-        monkeypatch.setattr("scan_stack.session._create_clients", lambda *_: get_default_clients())
+        own = SimpleNamespace(assume_role=lambda *_, **__: get_default_clients())
+        monkeypatch.setattr("scan_stack.session.get_default_clients", lambda _: own)
         self.api = FakeCloudFormation(monkeypatch)
         self.handlers = DeployedHandlers(monkeypatch)
         self.resources: dict[str, dict[str, Any]] = {}

@@ -13,7 +13,6 @@ from typing import Any
 import pytest
 
 from coordinate_fleet.handler import handler as coordinate
-from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
 from scan_stack.handler import handler as scan_stack
 from tests.support.memory.memory_aws import ACCOUNT
@@ -38,7 +37,6 @@ class FleetStack(WatchedStack):
         super().connect(monkeypatch)
         monkeypatch.setenv("OWN_READER_ARN", f"arn:aws:iam::{ACCOUNT}:role/driftwarden-own")
         # The account ignores credentials, and new clients for each step would take most of a run's time.
-        monkeypatch.setattr("scan_stack.session._create_clients", lambda *_: get_default_clients())
         monkeypatch.setattr("driftwarden.aws.clients.Clients.assume_role", lambda own, *_, **__: own)
         self._queued: list[dict[str, Any]] = []
 

@@ -13,7 +13,7 @@ from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_grants, build_session_policy
-from driftwarden.remediation.permissions.actions import MAX_SESSION_POLICY_CHARS, list_write_actions
+from driftwarden.remediation.permissions.actions import list_write_actions
 from driftwarden.remediation.permissions.write_permissions import is_read_action, uses_cloud_control
 from driftwarden.resources.handler_actions import HANDLER_ACTIONS
 from driftwarden.resources.registry import list_types
@@ -142,7 +142,7 @@ def test_policy_of_every_type_fits_limit(spec: Any, provisioned_by: Any) -> None
         properties={},
         provisioned_by=provisioned_by,
     )
-    assert len(build_session_policy(resource, SCOPE)) <= MAX_SESSION_POLICY_CHARS
+    assert len(build_session_policy(resource, SCOPE)) <= 2048
     if not uses_cloud_control(resource):
         writes = {action for action in build_grants(resource, SCOPE) if not is_read_action(action)}
         assert writes <= {*list_write_actions([spec.name]), *HANDLER_ACTIONS.get(spec.name, ())}

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
@@ -18,7 +18,6 @@ from driftwarden.gate.iam.arn_formats import WILDCARD
 from driftwarden.gate.iam.resource_arns import ArnScope, resolve_arns
 from driftwarden.remediation.permissions.actions import (
     CLOUD_CONTROL_WRITES,
-    MAX_SESSION_POLICY_CHARS,
     list_write_actions,
 )
 from driftwarden.remediation.permissions.write_permissions import (
@@ -31,6 +30,9 @@ from driftwarden.remediation.permissions.write_permissions import (
     uses_cloud_control,
 )
 from driftwarden.resources.handler_actions import HANDLER_ACTIONS
+
+MAX_SESSION_POLICY_CHARS: Final = 2048
+"""Plaintext size limit of a session policy (AWS STS API Reference, AssumeRole)."""
 
 Grants: TypeAlias = dict[str, tuple[str, ...]]
 """Resource ARNs, or `*`, by IAM action."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -17,26 +16,11 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import Write
 
-MAX_SESSION_POLICY_CHARS: Final = 2048
-"""Plaintext size limit of a session policy (AWS STS API Reference, AssumeRole)."""
-
 MULTI_REGION_TYPES: Final = frozenset({"AWS::DynamoDB::GlobalTable"})
 """Types that are also read and updated in the regions of their replicas."""
 
 ASSET_READS: Final = ("s3:GetObject", "s3:GetObjectVersion")
 """Actions for comparing function code and definitions in S3. Grant them only on asset buckets."""
-
-_COMMON_ACTIONS: Final = (
-    "cloudtrail:LookupEvents",
-    "kms:Decrypt",
-    "secretsmanager:BatchGetSecretValue",
-    "secretsmanager:GetSecretValue",
-    "secretsmanager:ListSecretVersionIds",
-    "securityhub:BatchImportFindings",
-    "ssm:GetParameter",
-    "ssm:GetParameters",
-)
-"""Actions for resolving dynamic references, attributing changes and publishing to Security Hub."""
 
 
 def list_default_types() -> tuple[str, ...]:
@@ -119,56 +103,6 @@ def list_cloud_control_read_types(resource_types: Iterable[str]) -> tuple[str, .
     return tuple(
         sorted({name for name in resource_types if find_service_reader(name) is None and should_read(name)})
     )
-
-
-def build_read_session_policy(
-    resource_types: Iterable[str], by_cloud_control: Iterable[str] = (), extra_actions: Iterable[str] = ()
-) -> str:
-    """Build an STS session policy that limits a read-only role to these types.
-
-    The longest action lists are replaced by `service:*` until the policy fits. This is safe because a session
-    cannot exceed its role.
-
-    Args:
-        resource_types: CloudFormation type names.
-        by_cloud_control: Types read through Cloud Control. Their handlers' services always get a wildcard,
-            because the registry's permission lists can be outdated.
-        extra_actions: The configured `extra_read_actions`.
-
-    Returns:
-        The policy as JSON, or "" if it does not fit or a handler's permissions are unknown.
-    """
-    types = tuple(resource_types)
-    handler_actions = {name: list_handler_read_actions(name) for name in by_cloud_control}
-    if not all(handler_actions.values()):
-        return ""
-
-    actions = {*list_read_actions(types), *list_batch_actions(types), *_COMMON_ACTIONS, *extra_actions}
-    if "AWS::Lambda::Function" in types or any(map(list_s3_sources, types)):
-        actions.update(ASSET_READS)
-    actions.add(CLOUD_CONTROL_READ)
-
-    by_service: dict[str, list[str]] = {}
-    for action in actions:
-        by_service.setdefault(action.partition(":")[0], []).append(action)
-    for service in {action.partition(":")[0] for listed in handler_actions.values() for action in listed}:
-        by_service[service] = [f"{service}:*"]
-
-    longest_first = sorted(by_service, key=lambda name: sum(map(len, by_service[name])), reverse=True)
-    policy = _format_read_policy(by_service)
-    while len(policy) > MAX_SESSION_POLICY_CHARS:
-        if not longest_first:
-            return ""
-        service = longest_first.pop(0)
-        by_service[service] = [f"{service}:*"]
-        policy = _format_read_policy(by_service)
-    return policy
-
-
-def _format_read_policy(actions_by_service: dict[str, list[str]]) -> str:
-    allowed = sorted(action for actions in actions_by_service.values() for action in actions)
-    statement = {"Effect": "Allow", "Action": allowed, "Resource": "*"}
-    return json.dumps({"Version": "2012-10-17", "Statement": [statement]}, separators=(",", ":"))
 
 
 def list_called_services() -> frozenset[str]:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.aws.data_actions import is_withheld
+from driftwarden.aws.data_actions import is_data_action
 from driftwarden.aws.denials import find_denied_action, format_key_advice
 from driftwarden.core.findings import WITHHELD_BY, Gap, RedactedResource, StackReport
 from driftwarden.core.formatting.paths import format_path
@@ -55,14 +55,14 @@ def is_withheld_read(failure: ReadFailure, resource_type: str) -> bool:
     if failure.operation.startswith(f"{SERVICE}:") and not find_denied_action(failure.reason):
         # Cloud Control did not say which request of its handler was denied.
         schema = get_schema(resource_type)
-        return schema is not None and any(map(is_withheld, schema.read_actions))
-    return is_withheld(failure.action)
+        return schema is not None and any(map(is_data_action, schema.read_actions))
+    return is_data_action(failure.action)
 
 
 def list_withheld_paths(live: Properties, context: ReadContext) -> tuple[Path, ...]:
     """Return the values that a successful read lacks because of a withheld action."""
     paths: list[Path] = [
-        (name,) for name, reason in context.denials.items() if is_withheld(find_denied_action(reason))
+        (name,) for name, reason in context.denials.items() if is_data_action(find_denied_action(reason))
     ]
     # Lambda also hides the variables if their key is disabled or deleted, which is a fault.
     if get_value(live, _VARIABLES) is UNKNOWN:
