@@ -32,7 +32,7 @@ from driftwarden.core.model import (
     UnsupportedResource,
 )
 from driftwarden.core.policy_copies import DOCUMENT
-from driftwarden.core.property_paths import is_within, replace_value
+from driftwarden.core.property_paths import is_within, iter_strings, replace_value
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.read.access import ReadAccess
@@ -63,8 +63,14 @@ from driftwarden.scan.resource.schedules import find_added_schedules
 from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
 from driftwarden.secrets import ReferenceResolver, ResolvedBaseline, register_live_secrets, resolve_baseline
+from driftwarden.secrets.by_path.mask import SecretMask, merge_masks
 from driftwarden.secrets.output.moved import mask_moved_secrets
 from driftwarden.secrets.resolve.required_reads import NOT_READ_YET
+
+
+class _Secrets(NamedTuple):
+    values: tuple[str, ...]
+    version_mask: SecretMask | None
 
 
 class _Comparison(NamedTuple):
@@ -256,7 +262,7 @@ class ResourceScanner:
         resolve = partial(resolve_baseline, state=self.state, resolver=self.resolver, live=live)
         if resolved.is_provisional:
             resolved = resolve(record)
-        secret_values = register_live_secrets(live, record, resolved)
+        secrets = self._collect_secrets(record, resolved, live)
         try:
             read_context.record = confirm_outputs(record, live, self.context, resolve)
         except ValueUnavailable as error:
@@ -281,12 +287,13 @@ class ResourceScanner:
         unread += [gap for gap in dropped if not is_within(gap.path, (other.path for other in unread))]
         if self.policy.undeclared == "ignore":
             differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
+        baseline = mask_moved_secrets(expected.baseline, record.resource_type, compared.live)
         result = ResourceScanResult(
             record=expected.record,
             resource=_summarize_coverage(record, expected.baseline, compared.live, read_context, unread),
             differences=tuple(differences),
-            resolved_baseline=mask_moved_secrets(expected.baseline, record.resource_type, compared.live),
-            secret_values=secret_values,
+            resolved_baseline=replace(baseline, mask=merge_masks(baseline.mask, secrets.version_mask)),
+            secret_values=secrets.values,
             live=compared.live,
             read_context=read_context,
             watched=WatchedValues(read_context, self.context),
@@ -294,6 +301,19 @@ class ResourceScanner:
             code_hash=read_context.get("main.CodeSha256", ""),
         )
         return exclude_pending(result, expected, self.context)
+
+    def _collect_secrets(
+        self, record: ResourceState, resolved: ResolvedBaseline, live: Properties
+    ) -> _Secrets:
+        """Register what is secret in a read, according to each declaration that the resource may have."""
+        values = register_live_secrets(live, record, resolved)
+        mask = None
+        for recorded in record.secret_versions:
+            version, _ = expand_record(recorded, self.context, download=None)
+            baseline = resolve_baseline(version, self.state, self.resolver, live=live)
+            values += register_live_secrets(live, version, baseline, set(iter_strings(record.properties)))
+            mask = merge_masks(mask, mask_moved_secrets(baseline, record.resource_type, live).mask)
+        return _Secrets(values, mask)
 
     def _compare(self, expected: ExpectedState, live: Properties, read_context: ReadContext) -> _Comparison:
         """Compare, and do it again if a field differs only because botocore cannot read it."""

@@ -14,7 +14,7 @@ Terms:
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import product
 from typing import Any, Final
 
@@ -54,7 +54,8 @@ def collect_recorded_credentials(record: ResourceState) -> list[str]:
             credentials += find_credentials(properties, record.resource_type)
     if may_contain_secrets(record):
         credentials += filter(is_redactable, _iter_captured_secrets(record))
-        credentials += _get_secret_identifiers(record)
+        for declaration in (record, *record.secret_versions):
+            credentials += _get_secret_identifiers(declaration)
     return credentials
 
 
@@ -66,7 +67,7 @@ def register_recorded_secrets(records: Iterable[ResourceState], redactor: Redact
 
 
 def register_live_secrets(
-    live: Properties, record: ResourceState, baseline: ResolvedBaseline
+    live: Properties, record: ResourceState, baseline: ResolvedBaseline, public: Collection[str] = ()
 ) -> tuple[str, ...]:
     """Add the credentials and secret-path values in live properties to the baseline's redactor.
 
@@ -74,6 +75,7 @@ def register_live_secrets(
         live: Unmasked properties read from AWS.
         record: The resource's state.
         baseline: Supplies the secret paths. Its redactor is modified in place.
+        public: Texts that are no secret, even at a secret path.
 
     Returns:
         The values that are secret because of their position.
@@ -86,12 +88,14 @@ def register_live_secrets(
     if baseline.mask is not None:
         at_secret_paths += filter(is_redactable, iter_masked_strings(live, baseline.mask))
         at_secret_paths += filter(is_redactable, extract_interpolated_secrets(record.properties, live))
+    at_secret_paths = [value for value in at_secret_paths if value not in public]
     for value in (*credentials, *at_secret_paths):
         baseline.redactor.add(value)
 
     for value in _iter_no_echo_secrets(live, record, baseline.mask):
-        baseline.redactor.add_no_echo(value)
-        at_secret_paths.append(value)
+        if value not in public:
+            baseline.redactor.add_no_echo(value)
+            at_secret_paths.append(value)
     return tuple(at_secret_paths)
 
 

@@ -42,6 +42,8 @@ def list_secret_ids(record: ResourceState, records: Mapping[str, ResourceState])
 def _has_secret_name(record: ResourceState) -> bool:
     if not may_contain_secrets(record):
         return False
+    if any(map(_has_secret_name, record.secret_versions)):
+        return True
     paths = [*record.no_echo_leaves]
     for name, value in record.properties.items():
         # Some types keep their name in a wrapper, such as `TableInput.Name`.

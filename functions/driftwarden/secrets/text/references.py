@@ -127,7 +127,7 @@ def get_reference_region(reference: DynamicReference, state: StackState) -> str 
 
 def may_contain_secrets(record: ResourceState) -> bool:
     """Check quickly whether a resource may contain a dynamic reference, a mask or a NoEcho path."""
-    if record.no_echo_leaves:
+    if record.no_echo_leaves or record.secret_versions:
         return True
     try:
         text = orjson.dumps((record.properties, record.cdkd_capture))

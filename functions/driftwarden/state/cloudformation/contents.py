@@ -6,7 +6,8 @@ The events show the properties with which CloudFormation last wrote each resourc
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterator
 from itertools import islice
 from typing import Final, NamedTuple
 
@@ -16,7 +17,7 @@ from driftwarden.core.errors import StateError
 from driftwarden.core.model import Marker, Properties
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.state.cloudformation.api import Item, StackApi
-from driftwarden.state.cloudformation.description import is_stable_status
+from driftwarden.state.cloudformation.description import SUCCESS_STATUSES, is_stable_status
 from driftwarden.state.cloudformation.history import ResourceHistory
 from driftwarden.state.template.parser import Template, parse_template
 
@@ -37,12 +38,15 @@ class _EventProperties:
     It can hold secrets, and a failed request raises StateError.
     """
 
-    def __init__(self, events: Iterator[Item]) -> None:
+    def __init__(self, events: Iterator[Item], stack_arn: str) -> None:
+        self._stack_arn = stack_arn
         self._events = islice(events, _MAX_EVENTS)
         self._lock = threading.Lock()
         self._read_error = ""
         self._deployed_json: dict[_ResourceKey, str] = {}
         self._attempted_json: dict[_ResourceKey, str] = {}
+        self._recent_json: defaultdict[str, set[str]] = defaultdict(set)
+        self._has_reached_success = False
 
     def find_deployed(self, key: _ResourceKey) -> Item | None:
         """Return the `ResourceProperties` of the resource's last completed event.
@@ -58,25 +62,40 @@ class _EventProperties:
         self._read_until_deployed(key)
         return _parse_properties(self._attempted_json.get(key, ""))
 
+    def list_recent(self, logical_id: str) -> list[Item]:
+        """Return the distinct `ResourceProperties` since the stack's last successful operation."""
+        self._read_until(lambda: self._has_reached_success)
+        parsed = map(_parse_properties, sorted(self._recent_json[logical_id]))
+        return [properties for properties in parsed if properties]
+
     def _read_until_deployed(self, key: _ResourceKey) -> None:
+        self._read_until(lambda: key in self._deployed_json)
+
+    def _read_until(self, is_done: Callable[[], bool]) -> None:
         with self._lock:
             try:
-                while key not in self._deployed_json:
+                while not is_done():
                     event = next(self._events, None)
                     if not event:
                         break
                     self._add_older_event(event)
             except StateError as error:
                 self._read_error = str(error)
-            if key not in self._deployed_json and self._read_error:
+            if not is_done() and self._read_error:
                 raise StateError(self._read_error)
 
     def _add_older_event(self, event: Item) -> None:
         key = _ResourceKey(event.get("LogicalResourceId", ""), event.get("PhysicalResourceId", ""))
+        status = event.get("ResourceStatus", "")
+        properties = event.get("ResourceProperties", "")
+        if key.physical_id == self._stack_arn and status in SUCCESS_STATUSES:
+            self._has_reached_success = True
+        if not self._has_reached_success:
+            self._recent_json[key.logical_id].add(properties)
+
         if key in self._deployed_json:
             return
-        properties = event.get("ResourceProperties", "")
-        if is_stable_status(event.get("ResourceStatus", "")):
+        if is_stable_status(status):
             self._deployed_json[key] = properties
         elif properties:
             self._attempted_json[key] = properties  # It replaces any later write, such as a rollback.
@@ -102,7 +121,7 @@ class StackContents:
         self._template: Template | None = None
         self._resources: dict[str, Item] | None = None
         self._history: ResourceHistory | None = None
-        self._event_properties = _EventProperties(api.iter_events(arn))
+        self._event_properties = _EventProperties(api.iter_events(arn), arn)
 
     def get_template(self) -> Template:
         """Return the parsed template. Raises TemplateError if it is malformed."""
@@ -143,6 +162,10 @@ class StackContents:
     def find_attempted_properties(self, logical_id: str) -> Item | None:
         """Return the properties of the first write since then, if a stack event has them."""
         return self._event_properties.find_attempted(self._get_key(logical_id))
+
+    def list_recent_properties(self, logical_id: str) -> list[Item]:
+        """Return the properties of a resource's writes since the stack's last successful operation."""
+        return self._event_properties.list_recent(logical_id)
 
     def _get_key(self, logical_id: str) -> _ResourceKey:
         summary = self.list_resources().get(logical_id, {})

@@ -16,6 +16,7 @@ _STABLE_STATUSES: Final = frozenset(
     for operation in ("CREATE", "UPDATE", "IMPORT", "UPDATE_ROLLBACK", "IMPORT_ROLLBACK", "EXPORT_ROLLBACK")
 )
 """`EXPORT_ROLLBACK_COMPLETE` is the status of a resource that a failed stack refactor left in its stack."""
+SUCCESS_STATUSES: Final = frozenset({"CREATE_COMPLETE", "UPDATE_COMPLETE", "IMPORT_COMPLETE"})
 
 
 def is_stable_status(status: str) -> bool:
@@ -80,6 +81,11 @@ class StackDescription:
     @property
     def is_deploying(self) -> bool:
         return self.status.endswith("_IN_PROGRESS") and not self.is_empty
+
+    @property
+    def has_succeeded(self) -> bool:
+        """Whether the last operation ended without a failure or a rollback."""
+        return self.status in SUCCESS_STATUSES
 
     @property
     def has_failed(self) -> bool:

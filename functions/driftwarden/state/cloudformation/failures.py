@@ -11,19 +11,17 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from functools import cache
-from typing import Any, Final
+from typing import Final
 
 from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import FailedOperation, RecordedVersion, ResourceState
-from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.secrets.output.declaration_hashes import hash_value
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.contents import StackContents
 from driftwarden.state.cloudformation.description import StackDescription, is_stable_status
 from driftwarden.state.cloudformation.loader import StackLoader
-from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, SECRET
 
 _UNDELETED: Final = frozenset({"DELETE_FAILED", "DELETE_SKIPPED"})
 """DELETE_SKIPPED is the status of a resource that its `DeletionPolicy` retains."""
@@ -49,7 +47,9 @@ class FailedStackLoader:
 
         from_events = self._read_event_properties(not_in_template, contents.find_deployed_properties)
         self._without_properties = not_in_template - from_events.keys()
-        self._loader = loader.with_properties({name: from_events.get(name, {}) for name in not_in_template})
+        self._loader = loader.with_event_properties(
+            {name: from_events.get(name, {}) for name in not_in_template}
+        )
 
     def load_records(self, logical_ids: Collection[str] | None = None) -> dict[str, ResourceState]:
         """Return all or the given resources, except those that were deleted or never created."""
@@ -66,11 +66,11 @@ class FailedStackLoader:
     def load_last_deployed(self, logical_ids: Collection[str]) -> dict[str, ResourceState]:
         """Return those of the given resources whose last completed event has their properties."""
         from_events = self._read_event_properties(logical_ids, self._contents.find_deployed_properties)
-        loader = self._loader.with_properties(from_events)
+        loader = self._loader.with_event_properties(from_events)
         return {name: self._load_record(loader, name) for name in from_events}
 
     def describe_operation(self) -> FailedOperation:
-        """Return how far the operation got. Events are read only when a scan asks for the versions."""
+        """Return how far the operation got. The versions are built only when a scan asks for them."""
         reached = self._select(lambda summary: _may_have_been_written(summary, self._stack))
         uncertain = reached | self._without_properties
         if self._stack.status == "UPDATE_FAILED":
@@ -113,7 +113,7 @@ class FailedStackLoader:
         versions = [RecordedVersion(records=declared | deployed, recorded=frozenset(deployed))]
         if interrupted := self._select(_has_unfinished_write):
             properties = self._read_event_properties(interrupted, self._contents.find_attempted_properties)
-            loader = self._loader.with_properties(properties)
+            loader = self._loader.with_event_properties(properties)
             attempted = {name: self._load_record(loader, name) for name in interrupted}
             from_events = frozenset(deployed).difference(interrupted).union(properties)
             versions.append(RecordedVersion(records=declared | deployed | attempted, recorded=from_events))
@@ -132,14 +132,8 @@ class FailedStackLoader:
             except StateError:
                 continue  # The scan names the values that it cannot judge without the event.
             if properties is not None:
-                from_events[name] = map_leaves(properties, _mark_secret)
+                from_events[name] = properties
         return from_events
-
-
-def _mark_secret(value: Any) -> Any:
-    if isinstance(value, str) and CLOUDFORMATION_MASK in value:
-        return SECRET
-    return value
 
 
 def _remains_in_stack(summary: Item, stack: StackDescription, *, is_in_template: bool) -> bool:

@@ -11,6 +11,7 @@ from typing import Any
 
 from driftwarden.core.errors import StateError, StateNotFound
 from driftwarden.core.model import ResourceState
+from driftwarden.core.property_paths import map_leaves
 from driftwarden.secrets import MASK
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.catalog import StackCatalog
@@ -19,6 +20,7 @@ from driftwarden.state.cloudformation.resources import StackResources
 from driftwarden.state.template.inputs import ALL_PARAMETERS, Lookups, StackInputs, ValueUnavailable
 from driftwarden.state.template.resolver import TemplateResolver
 from driftwarden.state.template.stack_outputs import OutputReference, StackOutput
+from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, SECRET
 
 
 class StackLoader(Lookups):
@@ -78,11 +80,12 @@ class StackLoader(Lookups):
             secrets = frozenset({ALL_PARAMETERS})
         return StackLoader(self._catalog, child, secrets, self._output_stacks)
 
-    def with_properties(self, properties: Mapping[str, Item]) -> StackLoader:
-        """Return a loader whose template has other properties for some listed resources, by logical id."""
+    def with_event_properties(self, properties: Mapping[str, Item]) -> StackLoader:
+        """Return a loader whose template has the properties of some resources' events, by logical id."""
         resources = dict(self._template.resources)
         for name, values in properties.items():
-            declaration = {"Type": self._summaries[name]["ResourceType"], "Properties": values}
+            marked = map_leaves(values, _mark_secret)
+            declaration = {"Type": self._summaries[name]["ResourceType"], "Properties": marked}
             resources[name] = {**resources.get(name, {}), **declaration}
         loader = copy.copy(self)
         loader._template = replace(self._template, resources=resources)
@@ -230,6 +233,12 @@ class OutputStackCache:
             return StackLoader(catalog, stack, output_stacks=self)
         name = catalog.find_name(stack)
         return create_loader(catalog, name, catalog.describe_lineage(name), self)
+
+
+def _mark_secret(value: Any) -> Any:
+    if isinstance(value, str) and CLOUDFORMATION_MASK in value:
+        return SECRET
+    return value
 
 
 def create_loader(

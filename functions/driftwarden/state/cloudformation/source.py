@@ -31,6 +31,7 @@ from driftwarden.state.cloudformation.description import StackDescription
 from driftwarden.state.cloudformation.failures import FailedStackLoader
 from driftwarden.state.cloudformation.loader import StackLoader, create_loader
 from driftwarden.state.cloudformation.resources import get_construct_path
+from driftwarden.state.cloudformation.secret_versions import add_secret_versions
 from driftwarden.state.control import ControlStore
 from driftwarden.state.lock import LockStatus
 from driftwarden.state.ownership.lookup import OwnershipLookup
@@ -243,10 +244,15 @@ class CloudFormationSource(StackSource):
         catalog = self.get_catalog(ref.region)
         try:
             loader = create_loader(catalog, ref.name, lineage)
+            contents = catalog.get_contents(stack)
+            operation = None
             if _find_failed(lineage):
-                failed = FailedStackLoader(loader, stack, catalog.get_contents(stack))
-                return failed.load_records(), failed.describe_operation()
-            return loader.add_states_without_lookups(loader.resources.load_records()), None
+                failed = FailedStackLoader(loader, stack, contents)
+                records = failed.load_records()
+                operation = failed.describe_operation()
+            else:
+                records = loader.add_states_without_lookups(loader.resources.load_records())
+            return add_secret_versions(records, loader, stack, contents), operation
         except StateUnreadable as error:
             raise StateUnreadable(f"Stack {format_stack_name(ref)} cannot be compared. {error}") from None
 
