@@ -33,7 +33,6 @@ from driftwarden.reports.storage.keys import (
     parse_stack_key,
 )
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.snapshots.inherited_keys import get_key_owner
 from driftwarden.scan.snapshots.storage.document import parse_snapshot
 from driftwarden.scan.snapshots.storage.secret_hashes import build_encryption_context, decrypt_key
 
@@ -154,22 +153,12 @@ def _reencrypt_snapshot(clients: Clients, kms_key: str, key: str, body: bytes) -
     """
     snapshot = parse_snapshot(body)
     stack = parse_stack_key(key.removesuffix(".backup"), SNAPSHOTS)
-    if not (snapshot and stack):
+    if not (snapshot and snapshot.encrypted_key and stack):
         return body
-
-    def reencrypt(owner: StackId, encrypted_key: str) -> dict[str, str]:
-        response = clients.retrying_client("kms").encrypt(
-            KeyId=kms_key,
-            Plaintext=decrypt_key(clients, owner, encrypted_key),
-            EncryptionContext=build_encryption_context(owner),
-        )
-        return {"encrypted_key": b64encode(response["CiphertextBlob"]).decode()}
-
-    inherited_keys = {
-        key_id: item.model_copy(update=reencrypt(get_key_owner(item, stack), item.encrypted_key))
-        for key_id, item in snapshot.inherited_keys.items()
-    }
-    if snapshot.encrypted_key:
-        snapshot = snapshot.model_copy(update=reencrypt(stack, snapshot.encrypted_key))
-    # The index of moves is not copied, so each stack must write its entry again.
-    return snapshot.model_copy(update={"inherited_keys": inherited_keys, "indexed_at": ""}).to_json_bytes()
+    response = clients.retrying_client("kms").encrypt(
+        KeyId=kms_key,
+        Plaintext=decrypt_key(clients, stack, snapshot.encrypted_key),
+        EncryptionContext=build_encryption_context(stack),
+    )
+    encrypted_key = b64encode(response["CiphertextBlob"]).decode()
+    return snapshot.model_copy(update={"encrypted_key": encrypted_key}).to_json_bytes()

@@ -115,7 +115,7 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
     if state is None and (event.is_event_scan or event.services):
         raise ScanSkipped(reason="the stack no longer exists, which its next full scan reports")
     if state is None:
-        return _describe_destroyed(context, snapshots, clients)
+        return _describe_destroyed(context, snapshots, store, clients)
 
     # 2. Choose the resources to read, and how to compare them.
     selector = select_resources(event, state)
@@ -163,7 +163,6 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
             used_rules=usage.list_used(),
             unconfirmed_reverts=reverts,
             proved_ends=snapshots.ends,
-            handovers=snapshots.handovers,
         ),
         author_finder=_create_author_finder(event, event_history, snapshots, state),
         rules=rules,
@@ -278,10 +277,13 @@ def _load_state(store: StackSource, event: ScanEvent) -> StackState | None:
         return None
 
 
-def _describe_destroyed(context: ScanContext, snapshots: SnapshotStore, clients: Clients) -> Comparison:
+def _describe_destroyed(
+    context: ScanContext, snapshots: SnapshotStore, store: StackSource, clients: Clients
+) -> Comparison:
     """Return the scan of an empty stack, which closes its findings in the history and in every sink."""
     event = context.event
-    state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(etag=""))
+    others = store.get_other_stacks(event.ref)  # One of them may have taken over a resource.
+    state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(etag=""), other_stacks=others)
     report = StackReport(ref=event.ref, warnings=("The stack was destroyed: its state no longer exists.",))
     event_history = EventHistory(clients)
     return Comparison(

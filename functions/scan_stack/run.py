@@ -10,12 +10,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from functools import partial
 from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.model import StackRef
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentRecord
 from driftwarden.findings.storage.scan_lease import (
@@ -86,11 +85,7 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
     if held:
         unsaved = held.unsaved
     snapshots = SnapshotStore(
-        get_default_clients(),
-        context.bucket,
-        context.environment.snapshot_key_arn,
-        unsaved.findings,
-        partial(_list_fleet_stacks, context),
+        get_default_clients(), context.bucket, context.environment.snapshot_key_arn, unsaved.findings
     )
     try:
         with _alert_before_timeout(context, unsaved):
@@ -104,7 +99,7 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
         alerts = send_alerts(context, stored, comparison.rules)
         unsaved = _collect_unsaved(unsaved, stored, alerts)
         document = stored.report.document
-        _save_snapshot(snapshots, document, is_history_saved=stored.history.is_saved)
+        _save_snapshot(snapshots, document)
         schedule_rescan(context.event, document, stored.history.record)
     finally:
         _release_lease(context, held, unsaved)
@@ -114,21 +109,10 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
     return build_response(stored, alerts)
 
 
-def _list_fleet_stacks(context: ScanContext) -> list[StackId]:
-    if not context.event.fleet:
-        return []
-    # Imported lazily: the scanners of listed stacks do not need it.
-    from runtime.inventory_cache import load_cached_inventory
-
-    return [member.stack_id for member in load_cached_inventory(context.bucket, context.event.fleet).members]
-
-
-def _save_snapshot(snapshots: SnapshotStore, document: ScanReport, *, is_history_saved: bool) -> None:
+def _save_snapshot(snapshots: SnapshotStore, document: ScanReport) -> None:
     """Save the snapshot, unless a deploy is running. The live values are not final then."""
     if document.error or document.during_deployment or document.destroyed:
         return
-    if snapshots.handovers and not is_history_saved:
-        return  # Their old stack must keep the findings until this one has stored them.
     try:
         snapshots.save(is_partial=document.is_partial)
     except PublishError as error:

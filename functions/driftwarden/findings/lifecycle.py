@@ -28,7 +28,6 @@ from driftwarden.findings.notices.rules import track_rules
 from driftwarden.findings.schedule import track_schedule
 from driftwarden.findings.tracking.closing import close_finding
 from driftwarden.findings.tracking.evidence import ScanEvidence
-from driftwarden.findings.tracking.handover import receive_findings
 from driftwarden.findings.tracking.moves import move_findings
 from driftwarden.findings.tracking.revisions import (
     add_end,
@@ -50,7 +49,6 @@ def apply_scan(
     Without `authors`, no author is looked up.
     """
     document = evidence.document
-    before = receive_findings(before, evidence.inputs.handovers)
     before = move_findings(before, document)
 
     suppressed = list_suppressed(before, evidence)[:MAX_TRACKED_FINDINGS]

@@ -28,7 +28,6 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY, ORGANIZATION_KEY, UNMANAGED
 from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
-from driftwarden.scan.snapshots.move_index import StoredMoveIndex
 from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
 from driftwarden.state.bucket import StateBucket
@@ -65,7 +64,6 @@ MODELS: dict[str, type[VersionedModel]] = {
     "findings/": FindingHistory,
     "names/": ResourceIndex,
     "ownership/": _Header,
-    "ownership/123456789012/moves/": StoredMoveIndex,
     "rules/": RuleRecord,
     "running/": _StoredLease,
     "snapshots/": StackSnapshot,

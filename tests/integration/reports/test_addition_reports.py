@@ -83,6 +83,5 @@ def test_scanner_stores_what_other_stacks_declare(harness: ScannerHarness, shop:
     )
     set_policy(shop, "audit")
     assert shop.scan()["exitStatus"] == 0
-    listed = harness.s3.list_objects_v2(Bucket="reports", Prefix="ownership/")["Contents"]
-    (stored,) = (item for item in listed if "/moves/" not in item["Key"])
+    (stored,) = harness.s3.list_objects_v2(Bucket="reports", Prefix="ownership/")["Contents"]
     assert "Grant" in harness.body(stored["Key"])

@@ -16,6 +16,7 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.findings.model.finding import END_REASONS, FindingEnd, FindingState, TrackedFinding
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.secrets.output.declaration_hashes import hash_lasting_child, hash_value
 
 _MAY_EXIST: Final = "it may still exist with this value, and is no longer scanned"
 _MATCHES_AGAIN: Final = FindingEnd(FindingState.RESOLVED)
@@ -81,12 +82,27 @@ def _find_proved_end(evidence: ScanEvidence, finding: TrackedFinding) -> Finding
 def _warn_if_retained(evidence: ScanEvidence, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
     """Return the end of a finding whose resource left the stack, with a warning unless it was deleted.
 
-    A deploy can retain the resource that it removes or replaces, or fail to delete it.
+    A deploy can retain the resource that it removes or replaces, or fail to delete it. Another stack can
+    take it over, as in a stack refactor. The finding does not follow it there.
     """
-    note = f"{END_REASONS[end.state]}; {_MAY_EXIST}"
     if evidence.is_resource_deleted(finding):
         return FindingEnd(end.state)
-    return end._replace(note=note)
+    if stack := _find_new_stack(evidence, finding):
+        note = f"the resource left the stack for {stack}; the finding cannot follow it, so check it there"
+        return FindingEnd(FindingState.REMOVED, note, remains_live=True)
+    return end._replace(note=f"{END_REASONS[end.state]}; {_MAY_EXIST}")
+
+
+def _find_new_stack(evidence: ScanEvidence, finding: TrackedFinding) -> str:
+    """Return the name of another stack that has a resource with the same type and physical id, or ""."""
+    expectation = finding.evidence.expectation
+    if expectation is None:
+        return ""
+    path = parse_path(finding.path)
+    for other in evidence.inputs.other_stacks.find_by_type(finding.type):
+        if expectation.resource == (hash_lasting_child(other, path) or hash_value(other.physical_id)):
+            return other.stack.name
+    return ""
 
 
 def _may_other_stack_be_changing(evidence: ScanEvidence, finding: TrackedFinding) -> bool:

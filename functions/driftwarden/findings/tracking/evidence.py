@@ -28,7 +28,6 @@ from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingEnd, TrackedFinding
-from driftwarden.findings.tracking.handover import Handover
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.by_value.redact import Redactor
 
@@ -48,7 +47,6 @@ class ScanInputs:
         stack_revision: Identifies the stack's deployed state.
         services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.
         proved_ends: How findings of the history ended, by key.
-        handovers: The findings of the resources that came from other stacks.
         is_deleted: Asks AWS whether the resource of a finding is gone, after it left the stack.
     """
 
@@ -65,7 +63,6 @@ class ScanInputs:
     unconfirmed_reverts: Sequence[UnconfirmedRevert] = ()
     redactor: Redactor = field(default_factory=Redactor)
     proved_ends: Mapping[str, FindingEnd] = field(default_factory=dict)
-    handovers: Sequence[Handover] = ()
     is_deleted: Callable[[TrackedFinding], bool] = lambda _: False
 
 

@@ -12,11 +12,11 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.finding import FindingState, Revisions, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import Closure
 from driftwarden.findings.model.sent import SentAlert, SentRecord
 from driftwarden.findings.model.value_hashes import has_redacted_value, hash_shown_value, identify_value
-from driftwarden.findings.tracking.handover import close_continued
 from driftwarden.findings.tracking.revisions import restate_value
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.text.references import MASK
@@ -79,7 +79,15 @@ def list_previously_suppressed(history: FindingHistory, document: ScanReport) ->
 
 
 def _close_moved(finding: TrackedFinding, logical_id: str, document: ScanReport) -> TrackedFinding:
-    return close_continued(finding, f"it continues on {logical_id} under another id", document.finished_at)
+    """Close a finding whose revisions went to another key, so that this end causes no alert."""
+    return replace(
+        finding,
+        state=FindingState.REMOVED,
+        timeline=replace(finding.timeline, since=document.finished_at),
+        closure=Closure(end_note=f"it continues on {logical_id} under another id"),
+        suppression=None,
+        revisions=Revisions(),
+    )
 
 
 def _copy_last_alerts(sent: SentRecord, source_id: str, target_id: str) -> SentRecord:

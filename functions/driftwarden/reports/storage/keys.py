@@ -92,11 +92,6 @@ def build_resource_index_key(stack: StackId) -> str:
     return f"{RESOURCE_INDEXES}{build_stack_path(stack)}.json"
 
 
-def build_move_index_key(stack: StackId) -> str:
-    """Return the key of the index that lists the resources of each stack in an account and region."""
-    return f"{OWNERSHIP}{stack.account}/moves/{encode_segment(stack.region)}.json"
-
-
 def build_watchlist_key(stack: StackId) -> str:
     """Return the key of the list of the unmanaged resources in an account and region."""
     return f"{UNMANAGED}{stack.account}/{encode_segment(stack.region)}.json"

@@ -19,5 +19,4 @@ load the hashes of known secrets (`storage/secret_hashes.py`), and then run `dif
    `values/correct_values.py`).
 
 Steps 1 to 4 only find the evidence of a deploy. `origin.py` decides whether that explains a changed value.
-A resource that comes from another stack brings its snapshot and findings (`moves.py`, `inherited_keys.py`).
 """

@@ -22,7 +22,6 @@ from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
-from driftwarden.scan.snapshots.inherited_keys import InheritedKeys
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.storage.document import StackSnapshot, parse_snapshot
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes, decrypt_key
@@ -93,8 +92,6 @@ class SnapshotReader:
                 problem = "does not exist, or you may not read it"
             self.warn(f"no snapshot of stack {name}: {uri} {problem}. {NOT_CHECKED}")
         else:
-            inherited = InheritedKeys(snapshot, stack, self._decrypt)
-            inherited.load_secrets(hashes)
             events = None
             if self.open_events:
                 events = self.open_events(scanner.access.clients)
@@ -107,18 +104,15 @@ class SnapshotReader:
                 events=events,
             )
             resources = follow_resources(snapshot.resources, scanner.state)
-            results = [result for result, _ in inherited.diff_all(differ, results, resources)]
+            results = [result for result, _ in differ.diff_all(results, resources)]
         hashes.mask_unchecked(results)
         return results
 
     def _load_key(self, snapshot: StackSnapshot | None, stack: StackId) -> bytes | None:
         if snapshot is None or not snapshot.encrypted_key:
             return None
-        return self._decrypt(stack, snapshot.encrypted_key)
-
-    def _decrypt(self, stack: StackId, encrypted_key: str) -> bytes | None:
         try:
-            return decrypt_key(self.key_clients, stack, encrypted_key)
+            return decrypt_key(self.key_clients, stack, snapshot.encrypted_key)
         except AWS_ERRORS as error:
             self.warn(
                 f"secret values were not compared with the snapshot of stack {stack.name} "

@@ -6,7 +6,7 @@ If neither the snapshot nor its backup is usable, the values are read again unde
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import NamedTuple
@@ -22,7 +22,6 @@ from driftwarden.findings.lifecycle import restore_findings
 from driftwarden.findings.model.finding import FindingEnd, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
-from driftwarden.findings.tracking.handover import Handover, receive_findings
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.resource.costly_reads import complete_abridged_reads
@@ -31,8 +30,6 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import read_relatives
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
-from driftwarden.scan.snapshots.inherited_keys import InheritedKeys
-from driftwarden.scan.snapshots.moves import MoveTracker
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.storage.bucket_objects import SnapshotObjects
@@ -60,12 +57,10 @@ class SnapshotStore:
         bucket: The reports bucket.
         key: The KMS key that encrypts the HMAC key. Without it, secret values are left out of the snapshot.
         unsaved: The open findings that the previous scan could not save in the history.
-        list_fleet_stacks: Returns the stacks of the fleet, if the stack is in one.
 
     Attributes:
         problem: Why `compare` could not use the snapshot, or "".
         ends: How findings of the history ended, by key. Set by `compare`.
-        handovers: The findings of the resources that came from other stacks. Set by `compare`.
         history: The history that `compare` read, or an empty one.
     """
 
@@ -75,15 +70,11 @@ class SnapshotStore:
         bucket: ReportBucket,
         key: str | None,
         unsaved: Sequence[TrackedFinding] = (),
-        list_fleet_stacks: Callable[[], Collection[StackId]] = tuple,
     ) -> None:
         self.bucket = bucket
         self.problem = ""
         self.ends: Mapping[str, FindingEnd] = {}
         self.history = FindingHistory(stack="", region="")
-        self.handovers: Sequence[Handover] = ()
-        self._list_fleet_stacks = list_fleet_stacks
-        self._moves: MoveTracker | None = None
         self._clients = clients
         self._unsaved = unsaved
         self._objects = SnapshotObjects(bucket)
@@ -138,17 +129,11 @@ class SnapshotStore:
     ) -> _Comparison:
         state = scanner.state
         now = format_timestamp(datetime.now(UTC))
-        own = self._objects.loaded_or_empty
-        own = own.model_copy(update={"id": own.id or uuid4().hex})
-        self._moves = MoveTracker(scanner, self.bucket, own, now)
-        loaded = self._moves.receive()
-        self.handovers = self._moves.handovers
-        inherited = InheritedKeys(loaded, self._objects.stack, self._key.decrypt)
-        inherited.load_secrets(hashes)
+        loaded = self._objects.loaded_or_empty
+        snapshot_id = loaded.id or uuid4().hex
 
         stored = follow_resources(loaded.resources, state)
-        findings = self._list_earlier_findings()
-        checker = self._create_checker(scanner, findings, loaded.id)
+        checker = self._create_checker(scanner, self._list_earlier_findings(), snapshot_id)
         differ = SnapshotDiffer(
             scanner=scanner,
             hasher=create_hasher(lambda: self._key.plaintext),
@@ -158,21 +143,18 @@ class SnapshotStore:
             events=events,
             saves_snapshots=True,
         )
-        diffs = inherited.diff_all(differ, results, stored)
+        diffs = differ.diff_all(results, stored)
         secrets = hashes.update(loaded.secrets, results, lambda: self._key.plaintext)
 
         next_snapshot = StackSnapshot(
-            id=loaded.id,
+            id=snapshot_id,
             stack=state.ref.name,
             region=state.ref.region,
             encrypted_key=self._key.encrypted,
             secrets=secrets,
             resources=_merge_resources(stored, diffs, state),
-            inherited_keys=loaded.inherited_keys,
         )
-        next_snapshot = self._moves.record_departures(next_snapshot)
-        ends = self._moves.review_ends(checker.ends, findings, self._list_fleet_stacks)
-        return _Comparison([diff.result for diff in diffs], ends, next_snapshot)
+        return _Comparison([diff.result for diff in diffs], checker.ends, next_snapshot)
 
     def _compare_without_snapshot(
         self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
@@ -183,8 +165,7 @@ class SnapshotStore:
         return _Comparison(checked, checker.ends, next_snapshot=None)
 
     def _list_earlier_findings(self) -> list[TrackedFinding]:
-        history = restore_findings(self.history, self._unsaved)
-        return receive_findings(history, self.handovers).list_live_findings()
+        return restore_findings(self.history, self._unsaved).list_live_findings()
 
     def _create_checker(
         self, scanner: ResourceScanner, findings: list[TrackedFinding], snapshot_id: str | None
@@ -241,8 +222,8 @@ class SnapshotStore:
         if is_partial and self._objects.loaded is None:
             return
         # A snapshot that was built without the history may expect the value of an open finding.
-        if self._to_save and self._moves and self._has_read_history:
-            self._objects.save(self._moves.commit(self._to_save))
+        if self._to_save and self._has_read_history:
+            self._objects.save(self._to_save)
 
     def _load_history(self, stack: StackId) -> FindingHistory | None:
         """Return None if S3 fails. The scanner reads the history again, and reports a failure."""

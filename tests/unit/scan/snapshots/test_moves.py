@@ -1,4 +1,4 @@
-"""A finding follows its resource: to another stack, through a denied read, and out of a recreated stack."""
+"""A finding ends when its resource leaves the stack, and stays open through a denied read."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.model import DeletedResource, SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.reports.storage.keys import build_history_key, build_move_index_key, build_snapshot_key
+from driftwarden.reports.storage.keys import build_history_key
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import MemoryFleet
@@ -53,9 +53,9 @@ class Refactor:
             deployed.rows[name]["ResourceStatus"] = status
             deployed.events.insert(0, dict(deployed.rows[name]))
 
-    def move(self, target: str, source: str = OLD, status: str = "IMPORT_COMPLETE") -> None:
-        self.declare(source, {})
-        self.declare(target, {f"{target}{name}": item for name, item in MOVED.items()}, status)
+    def move(self, target: str) -> None:
+        self.declare(OLD, {})
+        self.declare(target, {f"{target}{name}": item for name, item in MOVED.items()}, "IMPORT_COMPLETE")
 
     def set_token(self, value: str) -> None:
         self.account.resources["worker"]["Environment"] = {"Variables": {"TOKEN": value}}
@@ -83,84 +83,34 @@ def refactor(monkeypatch: pytest.MonkeyPatch) -> Refactor:
 
 
 @pytest.mark.parametrize("target", ["Earlier", "Subsequent"])
-def test_findings_and_their_incident_follow_in_either_order(refactor: Refactor, target: str) -> None:
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_fleet_names_the_new_stack_in_either_order(refactor: Refactor, target: str, is_deleted: bool) -> None:
     refactor.page()
-    ages = {finding.timeline.first_seen for finding in refactor.load(OLD).open_findings}
-
     refactor.move(target)
+    if is_deleted:
+        del refactor.account.api.stacks[OLD]
 
-    assert refactor.fleet.run() == refactor.fleet.run() == []
-    assert (refactor.list_open(OLD), refactor.list_open(target)) == ([], [SECRET, PORT])
-    assert {finding.timeline.first_seen for finding in refactor.load(target).open_findings} == ages
-    assert len(refactor.account.pager.requests) == 1
+    alerts = refactor.fleet.run()
 
-    refactor.set_token(TOKEN)
-    refactor.account.resources["sg-1"]["SecurityGroupIngress"].remove(SSH)
-    closed = [item for alert in refactor.fleet.run() for item in alert.get("closed", ())]
-    assert [item["state"] for item in closed] == ["resolved", "resolved"]
-    assert refactor.account.pager.counts == (1, 0)
+    ends = {item["path"]: item for alert in alerts for item in alert.get("closed", ())}
+    assert ends.keys() == {SECRET, PORT}
+    assert (ends[PORT]["severity"]["level"], ends[PORT]["remainsLive"]) == ("critical", True)
+    assert all(f"the resource left the stack for {target}" in item["reason"] for item in ends.values())
+    # Only the old stack's snapshot showed the changed secret.
+    assert (refactor.list_open(OLD), refactor.list_open(target)) == ([], [PORT])
     assert not any(
         secret.encode() in body for body in refactor.account.objects.values() for secret in (TOKEN, INTRUDER)
     )
 
 
-def test_old_stack_keeps_the_findings_until_the_new_one_has_stored_them(refactor: Refactor) -> None:
-    refactor.page()
-    refactor.declare("New", {})
-    assert refactor.fleet.run() == []
-    refactor.move("New")
-
-    refactor.fleet.scan(OLD)
-    refactor.account.fault = f"PutObject {build_history_key(identify('New'))}"
-    refactor.fleet.scan("New")
-    assert refactor.list_open(OLD) == [SECRET, PORT]
-
-    refactor.account.fault = ""
-    refactor.fleet.scan("New")
-    refactor.fleet.wait(1)
-    refactor.fleet.run()
-    assert (refactor.list_open(OLD), refactor.list_open("New")) == ([], [SECRET, PORT])
-    assert refactor.account.pager.counts == (1, 1)
-
-
-def test_findings_follow_from_a_deleted_stack_and_move_again(refactor: Refactor) -> None:
-    refactor.page()
-    refactor.move("Subsequent")
-    del refactor.account.api.stacks[OLD]
-    refactor.fleet.run()
-    refactor.move("Third", source="Subsequent")
-
-    assert refactor.fleet.run() == []
-    assert refactor.list_open("Third") == [SECRET, PORT]
-    assert len(refactor.account.pager.requests) == 1
-
-
-def test_finding_returns_if_its_resource_is_imported_after_its_end(refactor: Refactor) -> None:
+def test_stack_with_another_resource_of_the_type_is_not_named(refactor: Refactor) -> None:
+    refactor.account.deploy("Other", Web=build_security_group("sg-2"))
     refactor.page()
     refactor.declare(OLD, {})
-    assert "no longer scanned" in refactor.fleet.run()[0]["text"]
-    refactor.move("New")
 
-    assert refactor.fleet.run(48)
-    assert refactor.list_open("New") == [SECRET, PORT]
-    assert refactor.account.pager.counts == (2, 1)
+    reasons = [item["reason"] for alert in refactor.fleet.run() for item in alert.get("closed", ())]
 
-
-@pytest.mark.parametrize(
-    ("status", "paths"), [("IMPORT_COMPLETE", [SECRET, "Handler"]), ("CREATE_COMPLETE", [])]
-)
-def test_only_an_imported_resource_is_compared_with_its_earlier_values(
-    refactor: Refactor, status: str, paths: list[str]
-) -> None:
-    assert refactor.fleet.run() == []
-    refactor.move("New", status=status)
-    refactor.set_token(INTRUDER)
-    refactor.account.resources["worker"]["Handler"] = f"was {TOKEN}"
-
-    alerts = refactor.fleet.run()
-
-    assert refactor.list_open("New") == paths
-    assert TOKEN not in json.dumps(alerts)
+    assert ["no longer scanned" in reason for reason in reasons] == [True, True]
 
 
 def test_resource_that_both_stacks_declare_has_not_moved(refactor: Refactor) -> None:
@@ -170,49 +120,17 @@ def test_resource_that_both_stacks_declare_has_not_moved(refactor: Refactor) -> 
     assert (refactor.list_open(OLD), refactor.list_open("Earlier")) == ([SECRET, PORT], [PORT])
 
 
-def test_listed_stack_names_the_stack_that_it_cannot_reach(refactor: Refactor) -> None:
+def test_listed_stack_names_the_new_stack(refactor: Refactor) -> None:
     account = refactor.account
     assert account.scan(OLD) == []
     refactor.edit()
     assert account.scan(OLD)
     refactor.move("New")
-    account.denied.add(build_history_key(identify("New")))
 
     (alert,) = account.scan(OLD)
 
     assert (alert["severity"], refactor.list_open(OLD)) == ("critical", [])
     assert "the resource left the stack for New" in json.dumps(alert["closed"])
-
-
-def test_wait_for_the_new_stack_ends_after_a_day(refactor: Refactor) -> None:
-    refactor.declare("New", {})
-    refactor.page()
-    refactor.move("New")
-    refactor.fleet.scan(OLD)
-    assert refactor.list_open(OLD) == [SECRET, PORT]
-    refactor.fleet.wait(25)
-    refactor.fleet.scan(OLD)
-    assert refactor.list_open(OLD) == []
-
-
-def test_index_is_written_only_when_it_is_due(refactor: Refactor) -> None:
-    objects, index = refactor.account.objects, build_move_index_key(identify(OLD))
-    refactor.account.fault = f"PutObject {index}"
-    refactor.account.scan(OLD)
-    assert (index in objects, build_snapshot_key(identify(OLD)) in objects) == (False, True)
-
-    refactor.account.fault = ""
-    objects[index] = b"corrupt"
-    refactor.account.scan(OLD)
-    written = objects[index]
-    assert OLD.encode() in written
-
-    refactor.fleet.wait(24)
-    refactor.account.scan(OLD)
-    assert objects[index] == written
-    refactor.fleet.wait(24 * 30)
-    refactor.account.scan(OLD)
-    assert objects[index] != written
 
 
 def test_incident_ends_when_the_stack_is_recreated_empty(

@@ -155,13 +155,6 @@ class OpenFindingChecker:
         self.ends = {finding.key: self._end_departed(finding) for finding in departed}
         self._findings = located
 
-    def with_hasher(self, hasher: SecretHasher) -> OpenFindingChecker:
-        """Return a checker for the resources that use another key. It adds to the same `ends`."""
-        checker = OpenFindingChecker(self._scanner, (), hasher, self._snapshot_id)
-        checker._findings = self._findings
-        checker.ends = self.ends
-        return checker
-
     def list_open(self, logical_id: str) -> list[OpenFinding]:
         """List the findings of a resource whose live values must not become expected after a deploy."""
         found = []

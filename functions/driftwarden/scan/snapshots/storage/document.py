@@ -207,7 +207,6 @@ class ResourceSnapshot(LenientModel):
         unread_names: The new properties and child collections that no scan could read yet.
         unread_since: When a scan first failed to read one of them.
         botocore_version: The version that last read a watched field whose value is an object.
-        key_id: Names the inherited key of its hashes. Empty for the stack's own key.
     """
 
     first_read_at: Annotated[str, Field(alias="capturedAt", pattern=r"^\d{4}-[\d:TZ-]+$")]
@@ -226,23 +225,6 @@ class ResourceSnapshot(LenientModel):
     unread_names: tuple[str, ...] = ()
     unread_since: Timestamp | None = None
     botocore_version: str = ""
-    key_id: str = ""
-
-
-class DepartedResource(LenientModel):
-    """The snapshot of a resource that has left the stack, kept for the stack that takes it over."""
-
-    logical_id: str
-    left_at: Timestamp
-    snapshot: ResourceSnapshot
-
-
-class InheritedKey(LenientModel):
-    """The key and the `secrets` of the stack from which a resource came. `stack` is its qualified name."""
-
-    stack: str
-    encrypted_key: EncryptedKey
-    secrets: SecretHashList = ()
 
 
 class StackSnapshot(VersionedModel):
@@ -251,14 +233,6 @@ class StackSnapshot(VersionedModel):
     `encrypted_key` is the KMS-encrypted HMAC key in base64, or empty if no value is secret. `id` stays
     the same across updates, so a different one shows that the earlier values were lost. `secrets` has keyed
     hashes of the values that were seen at secret paths, the most recent first.
-
-    The other fields let a resource move to another stack (see `snapshots/moves.py`).
-
-    Attributes:
-        resource_ids: A hash that identifies the resource in any stack, by logical id.
-        departed: By that hash.
-        inherited_keys: By `ResourceSnapshot.key_id`.
-        indexed_at: When these hashes were written to the index, or "" if that is due.
     """
 
     schema_version: Literal[1] = 1
@@ -268,10 +242,6 @@ class StackSnapshot(VersionedModel):
     encrypted_key: EncryptedKey = ""
     secrets: SecretHashList = ()
     resources: dict[str, ResourceSnapshot]
-    resource_ids: dict[str, str] = Field(default={})
-    departed: dict[str, DepartedResource] = Field(default={})
-    inherited_keys: dict[str, InheritedKey] = Field(default={})
-    indexed_at: Timestamp | Literal[""] = ""
 
     def to_json_bytes(self) -> bytes:
         """Serialize to compact UTF-8 JSON with a checksum."""

@@ -12,7 +12,6 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import StackId
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.scan.snapshots.storage.bucket_objects import SnapshotObjects
 from driftwarden.scan.snapshots.storage.secret_hashes import build_encryption_context, decrypt_key
@@ -41,7 +40,7 @@ class HashKey:
         """The HMAC key, fetched on first use. A stack without secrets and findings needs no KMS call."""
         encrypted_key = self._objects.loaded_or_empty.encrypted_key
         if encrypted_key:
-            return self.decrypt(self._objects.stack, encrypted_key)
+            return self._decrypt(encrypted_key)
         if self._kms_key is None:
             return None
         try:
@@ -49,12 +48,11 @@ class HashKey:
         except AWS_ERRORS as error:
             raise self._describe_failure(error) from error
 
-    def decrypt(self, owner: StackId, encrypted_key: str) -> bytes:
-        """Return a key that was generated for the stack `owner`. Raises PublishError."""
+    def _decrypt(self, encrypted_key: str) -> bytes:
         if self._kms_key is None:
             raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
         try:
-            return decrypt_key(self._clients, owner, encrypted_key, KeyId=self._kms_key)
+            return decrypt_key(self._clients, self._objects.stack, encrypted_key, KeyId=self._kms_key)
         except AWS_ERRORS as error:
             raise self._describe_failure(error) from error
 

@@ -62,20 +62,13 @@ class SecretHashes:
         """Load the hashes of the stack's own snapshot with its data key, and those of its relatives."""
         self._has_unread_hashes = False
         self._lengths_without_key = set()
-        if snapshot:
-            self.add(snapshot.secrets, get_key)
+        if snapshot and snapshot.secrets:
+            # Set first, because `get_key` can raise.
+            self._lengths_without_key = set(map(get_secret_length, snapshot.secrets))
+            if key := get_key():
+                self._redactor.add_hashes(HashMatcher(key, snapshot.secrets))
+                self._lengths_without_key = set()
         self._load_relatives()
-
-    def add(self, secrets: Sequence[str], get_key: Callable[[], bytes | None]) -> None:
-        """Load stored hashes. `get_key` returns the data key with which they were made."""
-        if not secrets:
-            return
-        earlier = self._lengths_without_key
-        # Set first, because `get_key` can raise.
-        self._lengths_without_key = earlier | set(map(get_secret_length, secrets))
-        if key := get_key():
-            self._redactor.add_hashes(HashMatcher(key, secrets))
-            self._lengths_without_key = earlier
 
     def _load_relatives(self) -> None:
         state = self._scanner.state
