@@ -24,7 +24,7 @@ from driftwarden.gate.messages.outcome_text import render_nested_advice
 from driftwarden.gate.messages.review import build_review
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.rules import build_plan_document
-from driftwarden.gate.run_names import build_run_name, list_run_names
+from driftwarden.gate.run_names import build_run_name
 from driftwarden.gate.scope import limit_scan, resolve_findings
 from driftwarden.gate.verification import check_approved, list_stale_paths, verify_resources
 from driftwarden.remediation.apply.remaining import list_remaining_drift
@@ -226,13 +226,12 @@ def _find_next_run(stack: str, plan_id: str, environment: GateEnvironment) -> di
         GateError: DescribeExecution failed.
     """
     for number in count(1):
-        names = list_run_names(stack, plan_id, number)
-        statuses = {name: _fetch_status(name, plan_id, environment) for name in names}
-        for name, status in statuses.items():
-            if status == "RUNNING":
-                return {"outcome": "alreadyOpen", "number": number, "name": name}
-        if not any(statuses.values()) and not environment.audit_store.is_decided(plan_id, number):
-            return {"outcome": "planned", "number": number, "name": build_run_name(stack, plan_id, number)}
+        name = build_run_name(stack, plan_id, number)
+        status = _fetch_status(name, plan_id, environment)
+        if status == "RUNNING":
+            return {"outcome": "alreadyOpen", "number": number, "name": name}
+        if not status and not environment.audit_store.is_decided(plan_id, number):
+            return {"outcome": "planned", "number": number, "name": name}
     raise AssertionError("unreachable")
 
 

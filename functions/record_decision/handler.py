@@ -22,7 +22,7 @@ from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
 from driftwarden.gate.documents import ApprovalRequest, Decision
 from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
 from driftwarden.gate.rules import DecisionRequest, build_already_decided_error, build_decision, matches_plan
-from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference, list_run_names
+from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference, build_run_name
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step, report_rejected_invocation
 from runtime.gate_events import Actor, GateEvent, Reason, parse_input, require_format
@@ -174,8 +174,8 @@ def _find_latest_run(
     """Return the approval requests and the execution of the newest run that `revert` started."""
     arn_prefix = environment.run_arn.replace(":stateMachine:", ":execution:")
     for newest in approval_requests:
-        names = list_run_names(newest.stack, newest.plan_id, newest.number)
-        if newest.execution not in (f"{arn_prefix}:{name}" for name in names):
+        name = build_run_name(newest.stack, newest.plan_id, newest.number)
+        if newest.execution != f"{arn_prefix}:{name}":
             continue
         try:
             run = environment.verifier.require_execution(newest.execution, environment.run_arn)
@@ -301,7 +301,7 @@ def resume_execution(clients: Clients, approvals: Iterable[ApprovalRequest], dec
 
 def _send_decision(clients: Clients, approval: ApprovalRequest, decision: Decision) -> bool:
     decision_hash = compute_decision_hash(decision)
-    output = {"decision": decision.decision, "execution": decision.execution, "digest": decision_hash}
+    output = {"decision": decision.decision, "execution": decision.execution, "decisionHash": decision_hash}
     try:
         clients.single_attempt_client("stepfunctions").send_task_success(
             taskToken=approval.task_token, output=json.dumps(output)

@@ -30,7 +30,7 @@ from driftwarden.gate.keys import build_request_name, build_run_id
 from driftwarden.gate.messages.outcome import build_outcome_notification
 from driftwarden.gate.messages.outcome_text import render_cause
 from driftwarden.gate.messages.review import get_scope
-from driftwarden.gate.run_names import list_run_names
+from driftwarden.gate.run_names import build_run_name
 from driftwarden.gate.verification import list_in_sync
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.sinks.sns import publish_notification
@@ -55,7 +55,7 @@ def record_outcome(
             **_resolve_identities(environment, info, state_input),
         }
     )
-    decision_hash = _get_received_decision(state_input).get("digest")
+    decision_hash = _get_received_decision(state_input).get("decisionHash")
     # The time comes from Step Functions, so that a retry logs the same events under the same day.
     fields = {"execution": info.arn, "scope": get_scope(info.input), "ended_at": format_timestamp(at)}
     outcome = build_outcome(run, status, decision_hash, environment.audit_store, **fields)
@@ -118,7 +118,7 @@ def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
     number: Any = info.input.get("number")
     stack = str(info.input.get("stack"))
     is_valid = isinstance(plan_id, str) and isinstance(number, int)
-    if is_valid and info.name in list_run_names(stack, plan_id, number):
+    if is_valid and info.name == build_run_name(stack, plan_id, number):
         return {"planId": plan_id, "number": number}
     return {"planId": None, "number": None}
 

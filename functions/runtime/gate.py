@@ -91,10 +91,10 @@ class GateEnvironment(RevertEnvironment):
         state = self.verifier.require_state(execution, *states)
         run = parse_input(RunInput, state.input, "a run of a plan")
         initial_input = parse_input(RunInput, info.input, "a run of a plan")
-        is_unchanged = (run.names, run.stack_id) == (initial_input.names, initial_input.stack_id)
-        if info.name not in run.names or not is_unchanged:
+        is_unchanged = (run.name, run.stack_id) == (initial_input.name, initial_input.stack_id)
+        if info.name != run.name or not is_unchanged:
             raise UnverifiedInvocationError(
-                f"The execution is named {info.name}, but its plan requires {run.names[0]}. No action was "
+                f"The execution is named {info.name}, but its plan requires {run.name}. No action was "
                 "taken. To request a revert, start the revert state machine with findings and reason."
             )
         self.verifier.verify_parent(info)

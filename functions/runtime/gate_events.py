@@ -17,7 +17,7 @@ from driftwarden.core.model import REGION_PATTERN, SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.gate.documents import PLAN_ID_PATTERN, DecisionType
 from driftwarden.gate.masked_values import MaskedValueHashes
-from driftwarden.gate.run_names import list_run_names
+from driftwarden.gate.run_names import build_run_name
 from runtime.environment import format_validation_error
 from runtime.function import redactor
 
@@ -110,7 +110,7 @@ class DecisionReference(GateEvent):
 
     decision: DecisionType
     execution: str
-    decision_hash: str = Field(alias="digest")
+    decision_hash: str
 
 
 class RunInput(RevertRequest, StackFieldsMixin):
@@ -132,9 +132,9 @@ class RunInput(RevertRequest, StackFieldsMixin):
         return parse_input(MaskedValueHashes, self.review.get("maskedValues", {}), "a run of a plan")
 
     @property
-    def names(self) -> tuple[str, str]:
-        """The names that the `run` execution may have, the current format first."""
-        return list_run_names(self.stack, self.plan_id, self.number)
+    def name(self) -> str:
+        """The name that the `run` execution must have."""
+        return build_run_name(self.stack, self.plan_id, self.number)
 
 
 def parse_input(model: type[E], raw: Any, description: str) -> E:

@@ -144,7 +144,6 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
 
     # 4. Collect what the later steps need to update the history and to alert.
     reverts, warnings = loading_reverts.result()
-    warnings += rule_file.warnings
     if rule_file.problem:
         warnings += (redactor.sanitize_text(" ".join(rule_file.problem)),)
     omitted = describe_omitted_reads(resource.resource_type for resource in report.resources)
@@ -153,7 +152,7 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
     report = replace(report, warnings=(*report.warnings, *warnings))
     rules = record_rules(context, store.control, rule_file)
     inputs = build_inputs(context, state, rules)
-    document = build_report(context, report, is_partial=bool(selector))
+    document = build_report(context, report, is_partial=bool(selector)).add_notices(snapshots.notices)
     rules, document = record_trusted_accounts(context, rules, document)
     return Comparison(
         document=document,

@@ -143,7 +143,7 @@ class WatchedStack(StackTable):
         if "source" not in self.model_fields_set and defaults.source is None:
             raise ValueError(
                 f'source: say what deploys {self.name}. Add `source = "cloudformation"`, which includes the '
-                'CDK and SAM, or `source = "cdkd"`, which was the default in 0.6.0'
+                'CDK and SAM, or `source = "cdkd"`'
             )
         return super().apply_defaults(defaults)
 

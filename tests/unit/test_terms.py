@@ -40,7 +40,6 @@ RETIRED_IN_CODE: Final = {
     r"|(?:declaration|files|live|resource)_digest|\b(?:finding|edit|value|query)\.digest",
 }
 """Patterns of retired names and docstring phrases, by the term to use instead."""
-SHARED_CLASS_NAMES: Final = {"DeadlineExceededError"}  # Reports and state machines identify errors by name.
 
 
 def find_retired(text: str) -> list[str]:
@@ -101,7 +100,7 @@ def test_no_module_has_a_retired_name(sources: dict[str, str], term: str) -> Non
 def test_public_classes_have_different_names(sources: dict[str, str]) -> None:
     names = Counter(re.findall(r"\nclass ([A-Z]\w*)", "".join(sources.values())))
 
-    assert {name for name, count in names.items() if count > 1} == SHARED_CLASS_NAMES
+    assert {name for name, count in names.items() if count > 1} == set()
 
 
 def test_each_term_is_defined_once(sources: dict[str, str]) -> None:

@@ -1,9 +1,5 @@
 """The stored result of comparing a function's code with its template."""
 
-from typing import Annotated
-
-from pydantic import Field
-
 from driftwarden.core.json_model import LenientModel
 
 
@@ -22,6 +18,6 @@ class CodeCheck(LenientModel):
     declaration: str
     live_hash: str = ""
     expected_hash: str = ""
-    files_hash: Annotated[str, Field(alias="filesDigest")] = ""
+    files_hash: str = ""
     skipped_files: list[str] | None = None
     was_modified: bool = False

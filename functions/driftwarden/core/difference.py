@@ -55,6 +55,7 @@ class Difference:
 
     @property
     def is_expected(self) -> bool:
-        """Whether a person accepted the live value, or another stack declares it."""
-        kinds = (SuppressionKind.ACCEPTANCE, SuppressionKind.OTHER_STACK)
-        return self.suppression is not None and self.suppression.kind in kinds
+        """Whether a person accepted the live value, or a deploy set it."""
+        if self.suppression is None:
+            return False
+        return self.suppression.kind is SuppressionKind.ACCEPTANCE or self.suppression.is_from_deploy

@@ -51,6 +51,10 @@ class SuppressionKind(StrEnum):
     RULE = "rule"
     ACCEPTANCE = "acceptance"
     OTHER_STACK = "otherStack"
+    SIDE_EFFECT = "sideEffect"
+    """The stack's own deploy changed the value, unless CloudTrail later shows another writer."""
+    PENDING = "pending"
+    """AWS is still applying a deploy."""
     NOT_SELECTED = "notSelected"
 
 
@@ -63,8 +67,8 @@ class Suppression:
         at: When the value was accepted (ISO 8601, UTC).
         expires: The last day on which it applies (ISO 8601), or "".
         pins_value: Whether a rule restricts the live value, rather than only its path.
-        recheck_at: Set with the kind `otherStack` for a side effect of the stack's own deployment. A scan
-            after this time (ISO 8601, UTC) confirms it, or reports it as drift.
+        recheck_at: Set for a side effect or a pending value. A scan after this time (ISO 8601, UTC) confirms
+            it, or reports it as drift.
         managed_by: The stack's tool, if the rule is one of its routine changes (see `managed_stacks`).
         author: The value's confirmed author, if the rule hides only that role's values.
     """
@@ -78,6 +82,12 @@ class Suppression:
     recheck_at: str = ""
     managed_by: str = ""
     author: str = ""
+
+    @property
+    def is_from_deploy(self) -> bool:
+        """Whether a deploy of this stack or another set the value."""
+        kinds = (SuppressionKind.OTHER_STACK, SuppressionKind.SIDE_EFFECT, SuppressionKind.PENDING)
+        return self.kind in kinds
 
     @property
     def is_exception(self) -> bool:

@@ -2,8 +2,8 @@
 
 A release adds fields without changing `schemaVersion`, and ignores the fields that it does not know. Only an
 `ExtensibleModel` keeps them. The version increases for a change that an older release must not ignore, such
-as a new enumeration value. The model's `parse` must then convert the earlier versions (see
-`tests/support/releases`).
+as a new enumeration value. An object of an earlier version is *outdated*: it is replaced, and nothing is
+carried over. Once a release has been published, `parse` must convert its objects instead.
 """
 
 from io import BytesIO
@@ -76,16 +76,11 @@ class VersionedModel(LenientModel):
             has_version = type(version) is int and version > 0
             if has_version and version > supported:
                 raise InvalidObjectError(body, "newer")
-            if (has_version and version < supported) or cls.is_outdated(content):
+            if has_version and version < supported:
                 raise InvalidObjectError(body, "outdated")
             return cls.model_validate(content)
         except ValueError:
             raise InvalidObjectError(body) from None
-
-    @classmethod
-    def is_outdated(cls, content: dict[str, Any]) -> bool:
-        """Return whether unvalidated JSON is from a release before 0.6.0, despite its `schemaVersion`."""
-        return False
 
     def to_json_bytes(self) -> bytes:
         """Serialize to UTF-8 JSON with one field or list item per line, omitting unset fields.

@@ -29,7 +29,7 @@ from driftwarden.gate.documents import (
 )
 from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope
-from driftwarden.gate.run_names import PlanReference, list_run_names
+from driftwarden.gate.run_names import PlanReference, build_run_name
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.by_form.patterns import mask_text_credentials
 
@@ -199,7 +199,7 @@ class ApprovalClient:
         ref = StackRef(summary.stack, summary.region, summary.source)
         if run["status"] != "RUNNING":
             # A run that someone started directly must not show the outcome of the one that it imitates.
-            is_named_correctly = run["name"] in list_run_names(summary.stack, summary.plan_id, summary.number)
+            is_named_correctly = run["name"] == build_run_name(summary.stack, summary.plan_id, summary.number)
             outcome = store.get_outcome(ref, build_run_id(summary.plan_id, summary.number))
             if outcome and is_named_correctly:
                 return outcome.ending.value
@@ -259,12 +259,9 @@ class ApprovalClient:
         )
 
     def _find_run(self, plan: PlanDocument, number: int) -> dict[str, Any]:
-        """Describe a run of the plan under either of its names, or return {} if there is none."""
+        """Describe a run of the plan, or return {} if there is none."""
         arn_prefix = self.gate_resources.run.replace(":stateMachine:", ":execution:")
-        for name in list_run_names(plan.plan.stack, plan.plan_id, number):
-            if run := self._describe_run(f"{arn_prefix}:{name}"):
-                return run
-        return {}
+        return self._describe_run(f"{arn_prefix}:{build_run_name(plan.plan.stack, plan.plan_id, number)}")
 
     def _start_and_wait(self, state_machine_arn: str, execution_input: dict[str, Any]) -> dict[str, Any]:
         client = self.clients.retrying_client("stepfunctions")

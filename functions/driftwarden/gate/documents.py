@@ -26,8 +26,6 @@ SHORT_ID_LENGTH: Final = 12
 
 
 class _GateDocument(VersionedModel):
-    schema_version: Literal[1]
-
     def to_json_bytes(self) -> bytes:
         """Serialize to indented UTF-8 JSON, because approvers and auditors read these documents."""
         return dumps(self.to_dict(), indent=True)
@@ -36,6 +34,7 @@ class _GateDocument(VersionedModel):
 class PlanDocument(_GateDocument):
     """A revert plan, stored at `plans/{stack}/{region}/{planId}.json`."""
 
+    schema_version: Literal[2]
     plan_id: str = Field(pattern=PLAN_ID_PATTERN)
     planned_at: str
     plan: PlanContent
@@ -44,6 +43,7 @@ class PlanDocument(_GateDocument):
 class _StackDocument(_GateDocument, StackFieldsMixin):
     """Base class for documents about one stack."""
 
+    schema_version: Literal[1]
     account: str = ""
     stack: str
     region: str

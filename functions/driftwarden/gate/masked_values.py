@@ -32,7 +32,7 @@ class MaskedValueHashes(JsonModel):
     """
 
     key: str = Field(default="", pattern=r"^(([A-Za-z0-9+/]{4})*[A-Za-z0-9+/]{2}[A-Za-z0-9+/=]{2})?$")
-    hashes: Annotated[tuple[_Hmac, ...], Field(alias="digests")] = ()
+    hashes: tuple[_Hmac, ...] = ()
 
 
 def hash_masked_values(plan: PlanContent, clients: Clients, key_arn: str | None) -> MaskedValueHashes:

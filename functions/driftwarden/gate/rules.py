@@ -11,7 +11,6 @@ from driftwarden.core.errors import AlreadyDecided, ApprovalExpired, PlanMismatc
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef
 from driftwarden.gate.documents import (
-    SCHEMA_VERSION,
     ApprovalRequest,
     Decision,
     DecisionType,
@@ -26,7 +25,7 @@ PlanEntry: TypeAlias = PlannedResource | RemovableResource
 def build_plan_document(content: PlanContent, *, now: datetime) -> PlanDocument:
     """Wrap a plan in a document whose id is the hash of its content."""
     return PlanDocument(
-        schema_version=SCHEMA_VERSION,
+        schema_version=2,
         plan_id=content.id,
         planned_at=format_timestamp(now),
         plan=content,

@@ -13,7 +13,6 @@ from typing import Final
 
 from driftwarden.core.errors import UnknownPlan
 from driftwarden.gate.documents import SHORT_ID_LENGTH
-from driftwarden.gate.keys import build_run_id
 
 REFERENCE_ADVICE: Final = (
     f"Give the name of the waiting execution, or at least the first {SHORT_ID_LENGTH} characters of the plan "
@@ -26,7 +25,7 @@ _UNSAFE_CHARACTER: Final = re.compile(r"[^0-9A-Za-z_-]")
 """A name cannot have the `~` of a nested stack, and logging needs this set (StartExecution API reference)."""
 _PLAN_PREFIX: Final = re.compile(rf"[0-9a-f]{{{SHORT_ID_LENGTH},64}}")
 _RUN_NAME: Final = re.compile(
-    rf"(?:[0-9A-Za-z_-]+-)?(?P<prefix>[0-9a-f]{{{_ID_LENGTH_IN_NAME},64}})-(?P<number>[1-9][0-9]{{0,8}})"
+    rf"[0-9A-Za-z_-]+-(?P<prefix>[0-9a-f]{{{_ID_LENGTH_IN_NAME}}})-(?P<number>[1-9][0-9]{{0,8}})"
 )
 
 
@@ -34,11 +33,6 @@ def build_run_name(stack: str, plan_id: str, number: int) -> str:
     """Return the execution name of a new run. The stack's name loses its end if the name is too long."""
     suffix = f"-{plan_id[:_ID_LENGTH_IN_NAME]}-{number}"
     return _UNSAFE_CHARACTER.sub("_", stack)[: _MAX_NAME_LENGTH - len(suffix)] + suffix
-
-
-def list_run_names(stack: str, plan_id: str, number: int) -> tuple[str, str]:
-    """Return the names that a run can have: the current one, and that of releases up to 0.6.0."""
-    return build_run_name(stack, plan_id, number), build_run_id(plan_id, number)
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +65,7 @@ class PlanReference:
         """Return whether it refers to this run. All of a name must match, so it cannot show another stack."""
         if self.number is None:
             return self.is_valid and plan_id.startswith(self.prefix)
-        return self.text in list_run_names(stack, plan_id, number)
+        return self.text == build_run_name(stack, plan_id, number)
 
     def require_latest(self, stack: str, plan_id: str, number: int) -> None:
         """Raise UnknownPlan if it is a name, but not that of the plan's latest run, which has `number`."""

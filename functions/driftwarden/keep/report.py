@@ -182,12 +182,12 @@ def _compare_with_file(
 
 
 def _list_candidates(scan: StackScanDetails, only: ResourceSelector) -> list[KeepCandidate]:
-    """Return the findings, selected or not, except for the values that another stack declares."""
+    """Return the findings, selected or not, except for the values that a deploy set."""
     items = []
     for result in scan.results:
         for difference, finding in zip(result.differences, result.findings, strict=True):
             suppression = finding.suppression
-            if suppression and suppression.kind is SuppressionKind.OTHER_STACK:
+            if suppression and suppression.is_from_deploy:
                 continue
 
             is_ignored = suppression is not None and suppression.kind is SuppressionKind.RULE

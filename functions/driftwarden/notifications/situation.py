@@ -54,8 +54,8 @@ class Situation:
     retries_pages: bool = False
 
     def alerts_every_scan(self, update: Update) -> bool:
-        """Return whether the rule file sets `every_scan` for an update's severity."""
-        return update.cause.level in self.settings.every_scan and not update.is_minor_unmanaged
+        """Return whether the rule file sets `every_scan`, and that applies to an update."""
+        return self.settings.every_scan and not update.is_minor_unmanaged
 
     def is_in_inventory(self, update: Update) -> bool:
         """Return whether an update belongs in the one message about a fleet's first scans."""

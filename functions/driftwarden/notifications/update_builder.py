@@ -160,7 +160,7 @@ class UpdateBuilder:
                     update, changes=replace(changes, can_defer=notice_id not in history.sent.alerts)
                 )
         else:
-            cause = Cause(notice.severity, "notice", notice.topic)
+            cause = Cause(notice.severity, "notice", notice.kind)
             update = self.create(
                 id=notice_id, change="notice", cause=cause, alert_record=alert_record, item=notice
             )

@@ -18,7 +18,7 @@ from driftwarden.compare.rules.elements import get_element, get_property, has_pa
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.exit_codes import get_not_compared_cause
-from driftwarden.core.findings import Finding, Kind, ResourceResult, SuppressionKind
+from driftwarden.core.findings import Finding, Kind, ResourceResult
 from driftwarden.core.model import (
     ABSENT,
     NotComparedCause,
@@ -223,7 +223,7 @@ def _predict_edits(stack: _EvaluatedStack, find_asset: AssetFinder) -> Iterator[
     scanner = stack.scan.scanner
     for result, difference, decision in _decide_all(stack, scanner, stack.scan.results, find_asset):
         suppression = difference.suppression
-        is_foreign = suppression and suppression.kind is SuppressionKind.OTHER_STACK
+        is_foreign = suppression and suppression.is_from_deploy
         # What another stack attaches is not an edit, so it must not fail every update.
         if not is_foreign or decision.verdict is DeployVerdict.OVERWRITTEN:
             yield _build_prediction(scanner, result, difference, stack.get_new_record(result), decision)

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
-from typing import Any, Literal, Self
+from typing import Literal, Self
 
 from pydantic import Field
 
@@ -77,8 +77,6 @@ class Notice(LenientModel):
 
     A notice about a suppressed finding has a `fingerprint` of the finding and its live value. One about
     the rule file has a fingerprint only if it pages.
-    An older release rejects a `kind` that it does not know, so a new condition, such as `stackFailed`, is a
-    `subkind` of the closest one.
     """
 
     kind: Literal[
@@ -90,18 +88,13 @@ class Notice(LenientModel):
         "historyNotSaved",
         "revertIneffective",
         "stackDestroyed",
+        "stackFailed",
         "undelivered",
     ]
     message: str
     severity: SeverityLevel = SeverityLevel.HIGH
     logical_id: str = ""
     fingerprint: str = ""
-    subkind: str = ""
-
-    @property
-    def topic(self) -> str:
-        """The name of the condition in alerts."""
-        return self.subkind or self.kind
 
     def append(self, sentence: str) -> Self:
         """Return the notice with a sentence added to its message."""
@@ -117,7 +110,7 @@ class ScanReport(VersionedModel, StackFieldsMixin):
     stack, this is its last, empty report. For a listed stack, the report has `error`.
     """
 
-    schema_version: Literal[3] = 3
+    schema_version: Literal[4] = 4
     scan_id: str
     tool: ToolInfo
     account: str
@@ -141,16 +134,6 @@ class ScanReport(VersionedModel, StackFieldsMixin):
     snapshot_id: str = ""
     notices: list[Notice] = Field(default=[])
     scanned_resources: list[str] = Field(default=[])
-
-    @classmethod
-    def is_outdated(cls, content: dict[str, Any]) -> bool:
-        """Return whether a finding has the source `acceptance`, which only releases before 0.5.0 wrote."""
-        findings = content.get("findings")
-        if not isinstance(findings, list):
-            return False
-        return any(
-            isinstance(finding, dict) and finding.get("source") == "acceptance" for finding in findings
-        )
 
     @property
     def levels(self) -> dict[SeverityLevel, int]:

@@ -23,7 +23,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import Path, Severity, StateOrigin
 
-_ALIASES: Final = {"resource_type": "type", "live_hash": "digest", "scalar_hashes": "digests"}
+_ALIASES: Final = {"resource_type": "type"}
 _NOT_STORED: Final = {
     Finding: {"evidence"},
     ResourceResult: {"hashed_paths", "lists", "outdated_paths", "unknown_paths", "withheld_paths"},

@@ -19,7 +19,6 @@ from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, StackState
-from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.secrets.output.declaration_hashes import hash_declaration, hash_lasting_child, hash_value
 from driftwarden.state.bucket import FetchedObject, StateBucket, get_etag
@@ -84,8 +83,6 @@ class AcceptanceEntry(ExtensibleModel):
         if record.without_lookups:
             variants.append(record.without_lookups)
         hashes = {hash_scope(variant, self.path) for variant in variants}
-        # Release 0.6.0 used the physical id for every path.
-        hashes.update(_hash_scope(variant, variant.physical_id, self.path) for variant in variants)
         return self.declaration_hash not in hashes
 
 
@@ -99,25 +96,10 @@ class AcceptanceDocument(VersionedModel, ExtensibleModel):
     stack_arn: str = ""
     resources: ResourceEntries
 
-    @classmethod
-    def is_outdated(cls, content: dict[str, Any]) -> bool:
-        """Reject an object that still has a withdrawn entry, which would now count as an acceptance.
-
-        Releases before 0.5.0 marked such an entry with `withdrawnAt`, instead of deleting it.
-        """
-        for path, value in iter_leaves(content):
-            match path:
-                case ("resources", _logical_id, _index, "withdrawnAt") if value:
-                    return True
-        return False
-
 
 def hash_scope(record: ResourceState, path: Path) -> str:
     """Hash the resource's identity and its declaration at a path. Stored entries have this hash."""
-    return _hash_scope(record, hash_lasting_child(record, path) or record.physical_id, path)
-
-
-def _hash_scope(record: ResourceState, resource_id: str, path: Path) -> str:
+    resource_id = hash_lasting_child(record, path) or record.physical_id
     identity = [
         record.resource_type,
         resource_id + record.stack_instance_id,

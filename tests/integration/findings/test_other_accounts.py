@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Any
 
 import pytest
@@ -77,14 +75,6 @@ def watched(monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest) -> 
     return Functions(monkeypatch, is_fleet=request.param == "fleet")
 
 
-@contextmanager
-def report_whole_lists() -> Iterator[None]:
-    """Report `Layers` as one finding, as release 0.6.0 did."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("driftwarden.compare.rules.elements.has_elements", lambda _: False)
-        yield
-
-
 def get_id(stack: str, path: str) -> str:
     return compute_finding_id(
         StackId(ACCOUNT, "us-east-1", stack, SourceKind.CLOUDFORMATION), "Function", path
@@ -123,57 +113,21 @@ class TestLayers:
         functions.scan(Web=[OWN, TOOLS, AGENT])
         assert "Layers" not in run("status").out
 
-    @pytest.mark.parametrize("stack", STACKS)
-    def test_upgrade_splits_an_open_finding_without_a_message(self, watched: Functions, stack: str) -> None:
-        with report_whole_lists():
-            assert list_new_paths(watched.scan(**{stack: [OWN, AGENT, TRACER]})) == ["Layers"]
-        assert watched.scan() + watched.scan() == []
-        assert len(watched.pager.requests) == 1
-        (alert,) = watched.scan(**{stack: STACKS[stack]})
-        assert alert["updates"] == {"ended": 3}
-        assert watched.pager.counts == (1, 0)
-
-    def test_layer_from_the_time_of_the_upgrade_pages(self, functions: Functions) -> None:
-        with report_whole_lists():
-            functions.scan(Api=[AGENT])
-        assert get_path(BACKDOOR) in list_new_paths(functions.scan(Api=[AGENT, BACKDOOR]))
-        functions.scan(Api=[])
-        assert functions.pager.counts == (2, 0)
-
-    @pytest.mark.parametrize("answer", ["accept", "ignore", f'Layers."*:{VENDOR}:layer:*:1"'])
-    def test_upgrade_keeps_a_list_hidden(self, functions: Functions, answer: str) -> None:
-        with report_whole_lists():
-            functions.scan(Api=[AGENT, TRACER])
-            if answer.startswith("Layers"):
-                functions.store_rules(f"{RULE}path = '{answer}'")
-            else:
-                assert run(answer, get_id("Api", "Layers"), "--reason", "a vendor", "--yes").status == 0
-            functions.scan()
-        assert functions.scan() + functions.scan() == []
-        assert functions.pager.counts == (1, 0)
+    @pytest.mark.parametrize(
+        "rule",
+        [f'path = "Layers"\nvalue = ["{AGENT}", "{TRACER}"]', f"""path = 'Layers."*:{VENDOR}:layer:*:1"'"""],
+    )
+    def test_rule_can_name_the_whole_list_or_the_text_of_a_layer(
+        self, functions: Functions, rule: str
+    ) -> None:
+        functions.store_rules(RULE + rule)
+        assert list_new_paths(functions.scan(Api=[AGENT, TRACER])) == []
         assert get_path(BACKDOOR) in list_new_paths(functions.scan(Api=[AGENT, TRACER, BACKDOOR]))
 
-    @pytest.mark.parametrize("verb", ["accept", "ignore"])
-    def test_log_says_that_a_hidden_list_continues(self, functions: Functions, verb: str) -> None:
-        with report_whole_lists():
-            functions.scan(Api=[AGENT, TRACER])
-            run(verb, get_id("Api", "Layers"), "--reason", "a vendor", "--yes")
-            functions.scan()
-        functions.scan()
-
-        logs = [body for key, body in functions.account.objects.items() if key.startswith("events/scan/")]
-        events = [json.loads(line) for body in logs for line in body.splitlines()]
-
-        ends = [event["reason"] for event in events if event["event"] == "ended"]
-        assert ends == ["it continues on Function under another id"]
-
-    @pytest.mark.parametrize("verb", ["accept", "ignore"])
-    def test_answer_for_the_whole_list_can_be_withdrawn(self, functions: Functions, verb: str) -> None:
-        with report_whole_lists():
-            functions.scan(Api=[AGENT, TRACER])
-            run(verb, get_id("Api", "Layers"), "--reason", "a vendor", "--yes")
-        functions.scan()
-        assert run(verb, get_id("Api", get_path(AGENT)), "--withdraw", "--yes").status == 0
+    def test_rule_for_the_whole_list_can_be_withdrawn(self, functions: Functions) -> None:
+        functions.store_rules(f'{RULE}path = "Layers"\nvalue = ["{AGENT}", "{TRACER}"]')
+        functions.scan(Api=[AGENT, TRACER])
+        assert run("ignore", get_id("Api", get_path(AGENT)), "--withdraw", "--yes").status == 0
         assert get_path(AGENT) in list_new_paths(functions.scan())
 
 

@@ -11,7 +11,6 @@ import pytest
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ResourceState
 from driftwarden.secrets.output.declaration_hashes import hash_lasting_child
-from driftwarden.state.acceptances import AcceptanceEntry, _hash_scope
 from tests.support.cloudformation.account import Account
 
 Scanner = Callable[..., list[Any]]
@@ -71,17 +70,9 @@ def test_acceptance_follows_a_stage_until_it_is_withdrawn(
     assert account.find_drift() == [f"Deployment2:{format_path(TRACING)}"]
 
 
-def test_acceptance_of_an_earlier_release_still_applies_to_a_stage() -> None:
+def test_stage_is_identified_by_its_api_and_name() -> None:
     properties = {"RestApiId": "api", "StageName": "prod"}
     record = ResourceState(logical_id="A", resource_type=DEPLOYMENT, physical_id="d1", properties=properties)
-    entry = AcceptanceEntry(
-        path=TRACING,
-        accepted_by="alice",
-        accepted_at="2026-12-01T00:00:00Z",
-        declaration_hash=_hash_scope(record, "d1", TRACING),
-    )
-    assert not entry.is_redeclared(record)
-
     other_api = replace(record, properties=properties | {"RestApiId": "other"})
     assert hash_lasting_child(record, TRACING) != hash_lasting_child(other_api, TRACING)
     assert not hash_lasting_child(record, ("DefinedStages", "prod", "DeploymentId"))

@@ -110,7 +110,10 @@ class TestDirectExecutorInvocation:
         self, gate: GateHarness, plan: dict[str, Any]
     ) -> None:
         forge(gate, f"decisions/{plan['planId']}/1.json", make_decision(plan))
-        run = {**gate.run(plan), "decision": {"decision": "approve", "execution": "x", "digest": "0" * 64}}
+        run = {
+            **gate.run(plan),
+            "decision": {"decision": "approve", "execution": "x", "decisionHash": "0" * 64},
+        }
         with pytest.raises(UnverifiedInvocationError, match="is not in state Execute"):
             gate.execute(plan, run=run)
         assert is_unmodified(gate)
@@ -144,7 +147,7 @@ class TestDirectExecutorInvocation:
         reference = {
             "decision": "approve",
             "execution": forged["execution"],
-            "digest": compute_hash(forged),
+            "decisionHash": compute_hash(forged),
         }
         gate.states.enter(f"{RUN}:{plan['name']}", "Execute", decision=reference)
         with pytest.raises(UnverifiedInvocationError):
@@ -285,7 +288,7 @@ class TestForgedRuns:
     def start_forged_run(self, gate: GateHarness, plan: dict[str, Any], request: str) -> dict[str, Any]:
         """Start a run of an existing plan directly, bypassing `revert`."""
         forged_run = {**plan, "number": 2, "name": f"{plan['planId']}-2"}
-        decision = {"decision": "approve", "execution": f"{DECIDE}:d-1", "digest": "0" * 64}
+        decision = {"decision": "approve", "execution": f"{DECIDE}:d-1", "decisionHash": "0" * 64}
         execution_input = {**gate.run(forged_run), "request": request, "decision": decision}
         gate.states.start(f"{RUN}:{forged_run['name']}", execution_input)
         return forged_run

@@ -46,7 +46,7 @@ def forge(gate: GateHarness, observed: dict[str, Any], **fields: Any) -> None:
     )
     document = gate.harness.report(key)
     resource = document["resources"]["Orders"]
-    resource["deployment"]["observed"] = (resource["deployment"]["observed"] or {}) | observed
+    resource["deployment"]["undeclaredValues"] = (resource["deployment"]["undeclaredValues"] or {}) | observed
     resource["deployment"]["absorbedPaths"] = [[name] for name in observed]
     resource |= fields
     gate.harness.s3.put_object(

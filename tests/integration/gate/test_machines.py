@@ -67,7 +67,7 @@ class ScriptedFunctions:
                 raise payload
             return payload
         if self.decision:
-            output = json.dumps({"decision": self.decision, "execution": "d", "digest": "x"})
+            output = json.dumps({"decision": self.decision, "execution": "d", "decisionHash": "x"})
             self.interpreter.client.send_task_success(taskToken=event["taskToken"], output=output)
         return {}
 

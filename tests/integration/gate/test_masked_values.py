@@ -86,7 +86,7 @@ def test_stored_data_does_not_depend_on_the_secret_alone(edited: GateHarness) ->
     first, second = edited.plan(findings=[FINDING]), edited.plan(findings=[FINDING])
     set_secret(edited, SECOND)
     assert edited.plan(findings=[FINDING])["planId"] == first["planId"]
-    assert first["review"]["maskedValues"]["digests"] != second["review"]["maskedValues"]["digests"]
+    assert first["review"]["maskedValues"]["hashes"] != second["review"]["maskedValues"]["hashes"]
     assert FIRST not in json.dumps([first, edited.list_documents("plans")])
 
 

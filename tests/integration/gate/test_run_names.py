@@ -19,15 +19,6 @@ def plan(gate: GateHarness) -> dict[str, Any]:
     return open_request(gate)
 
 
-@pytest.fixture
-def earlier_plan(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
-    """A request that waits under the name that 0.6.0 gave it."""
-    gate.drift("Orders")
-    with monkeypatch.context() as patch:
-        patch.setattr("plan_revert.handler.build_run_name", lambda _, plan_id, number: f"{plan_id}-{number}")
-        return open_request(gate)
-
-
 def finish(gate: GateHarness, plan: dict[str, Any]) -> None:
     gate.execute(plan)
     gate.verify(plan)
@@ -77,25 +68,6 @@ def test_run_that_is_named_after_another_stack_is_refused(
     monkeypatch.setattr("plan_revert.handler.build_run_name", lambda _, plan_id, __: f"Dev-{plan_id[:32]}-1")
     with pytest.raises(UnverifiedInvocationError, match="its plan requires Shop-"):
         open_request(gate)
-
-
-@pytest.mark.parametrize("reference", ["planId", "name"])
-def test_request_of_0_6_0_can_be_approved(
-    gate: GateHarness, earlier_plan: dict[str, Any], reference: str
-) -> None:
-    assert earlier_plan["name"] == f"{earlier_plan['planId']}-1"
-    gate.decide(earlier_plan, planId=earlier_plan[reference])
-    finish(gate, earlier_plan)
-
-
-def test_request_of_0_6_0_is_not_opened_twice(gate: GateHarness, earlier_plan: dict[str, Any]) -> None:
-    again = gate.plan()
-    assert (again["outcome"], again["name"]) == ("alreadyOpen", earlier_plan["name"])
-
-
-def test_run_number_of_0_6_0_is_not_reused(gate: GateHarness, earlier_plan: dict[str, Any]) -> None:
-    gate.states.end(f"{RUN}:{earlier_plan['name']}", "ABORTED")
-    assert gate.plan()["number"] == 2
 
 
 @pytest.mark.parametrize("wrong", ["Shop", "", "9d2e41", get_id("Orders"), f"{'a' * 12}\n"])

@@ -6,13 +6,10 @@ import json
 
 import pytest
 
-from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import GateError
-from driftwarden.gate.audit_store import AuditStore
-from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.gate.actions import approve_and_execute, open_request
 from tests.support.gate.harness import GateHarness
-from tests.support.stored_objects import RELEASES, UNKNOWN_FIELD, load_objects, read_bucket, record_objects
+from tests.support.stored_objects import UNKNOWN_FIELD
 
 NEWER = json.dumps({"schemaVersion": 99})
 SNAPSHOT = ("reports", "snapshots/123456789012/us-east-1/Shop.json")
@@ -56,16 +53,14 @@ def test_removal_is_applied_if_no_object_is_newer(gate: GateHarness) -> None:
     gate.drift("Returns")
     gate.harness.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes={"Policy": POLICY})
     assert approve_and_execute(gate, removals=True)["ending"] == "reverted"
-    record_objects("gate", read_bucket(gate.harness))
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_plan_of_an_earlier_release_keeps_its_id_and_results(gate: GateHarness, release: str) -> None:
-    for key, body in load_objects(release, "gate").items():
-        gate.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
-    (stored,) = gate.list_documents("plans")
-    store = AuditStore(ReportBucket(get_default_clients(), "reports"))
-    assert store.find_plan(stored["planId"]).plan.removals
-    decision = store.get_decision(stored["planId"], 1)
-    assert decision
-    assert store.get_results(decision).keys() == {"Orders", "Returns"}
+def test_outdated_plan_cannot_be_approved_but_can_be_cancelled(gate: GateHarness) -> None:
+    gate.drift("Orders")
+    plan = open_request(gate)
+    (key,) = (key for key in gate.harness.stored() if key.startswith("plans/"))
+    body = json.dumps(gate.harness.report(key) | {"schemaVersion": 1})
+    gate.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
+    with pytest.raises(GateError, match=r"is outdated .* Request the revert again"):
+        gate.decide(plan)
+    assert gate.cancel({"planId": plan["planId"]})["decision"] == "cancel"

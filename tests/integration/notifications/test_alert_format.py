@@ -91,7 +91,7 @@ def test_every_email_can_be_rendered_from_its_json(new_fleet: Shops) -> None:
 
 def test_harness_rejects_an_alert_that_breaks_the_schema() -> None:
     with pytest.raises(pytest.fail.Exception, match="breaks its schema"):
-        check_alert(json.dumps({"schemaVersion": 4, "kind": "drift"}))
+        check_alert(json.dumps({"schemaVersion": 5, "kind": "drift"}))
 
 
 @pytest.mark.parametrize("stacks", [STACKS[:1], STACKS[:2]], ids=["one stack", "group"])

@@ -216,12 +216,9 @@ class TestRepeatedEditsWithoutAuthor:
         assert digest["updates"] == {"set": 2, "undone": 1}
 
 
-@pytest.mark.parametrize("setting", [b"[alerts]\nevery_scan = true", b'[reminders]\nall = "every-scan"'])
-def test_every_scan_that_exits_1_or_2_can_alert(
-    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, setting: bytes
-) -> None:
+def test_every_scan_that_exits_1_or_2_can_alert(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CONTROL_BUCKET", "control")
-    stack.objects["ignore.toml"] = setting
+    stack.objects["ignore.toml"] = b"[alerts]\nevery_scan = true"
     stack.is_scheduled = True
     assert not stack.scan()
     stack.lock()

@@ -443,12 +443,6 @@ class TestInventory:
         assert [alert.get("grouping") for alert in new_fleet.run()] == [None, "inventory"]
 
 
-def test_interval_in_the_rule_file_repeats_no_finding(fleet: Shops) -> None:
-    fleet.account.objects["ignore.toml"] = b'[reminders]\nall = "4h"\n'
-    fleet.edit("Shop0", Policy=PUBLIC, DelaySeconds=5)
-    assert summarize(fleet.run() + fleet.run(8 * 24)) == [("drift", "critical", 1)]
-
-
 class TestEveryScan:
     @pytest.fixture(autouse=True)
     def _enable(self, fleet: Shops) -> None:

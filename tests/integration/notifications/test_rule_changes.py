@@ -11,14 +11,13 @@ import pytest
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.watched_stack import (
-    HISTORY,
     IGNORE_FILE,
     IGNORE_GROUP,
     STATE,
     WatchedCloudFormationStack,
     WatchedStack,
 )
-from tests.support.stored_objects import UNKNOWN_FIELD, load_objects
+from tests.support.stored_objects import UNKNOWN_FIELD
 
 RECORD = "rules/state/cdkd%2F_driftwarden%2Fignore.toml.json"
 TAG_RULE = b'[[ignore]]\ntype = "*"\npath = "Tags.Cost"\nmax_severity = "low"\nreason = "billing"\n'
@@ -209,15 +208,6 @@ def test_histories_replace_a_missing_record(
     del stacks.objects[RECORD]
     stacks.objects[IGNORE_FILE] = after
     assert scan_all(stacks) == expected
-
-
-def test_upgrade_announces_only_what_the_last_release_had_not_seen(stack: WatchedStack) -> None:
-    stored = json.loads(load_objects("0.6.0", "cdkd")[HISTORY])
-    # The digest is the one that 0.6.0 stores for IGNORE_GROUP.
-    stored |= {"findings": [], "rules": {"207188037c0739fc460f4457f7d67a47": "ignore changes"}}
-    stack.objects |= {HISTORY: json.dumps(stored).encode(), IGNORE_FILE: IGNORE_GROUP + TAG_RULE}
-    del stack.objects[RECORD]
-    assert summarize(stack.scan() + stack.scan()) == [("low", ["New"])]
 
 
 def test_corrupt_record_is_reported_with_the_change(stacks: WatchedStack) -> None:

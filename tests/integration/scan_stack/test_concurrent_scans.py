@@ -90,7 +90,9 @@ def run_interleaving(shop: ShopStack, step: int, has_lease: bool) -> bool:
     """Edit and rescan after `step` requests of the first scan; return whether it had already finished."""
     shop.reset()
     assert_succeeded(shop.create_scanner().finish())
-    snapshot = shop.harness.report(build_snapshot_key(STACK))["resources"]["Orders"]["deployment"]["observed"]
+    snapshot = shop.harness.report(build_snapshot_key(STACK))["resources"]["Orders"]["deployment"][
+        "undeclaredValues"
+    ]
     first = shop.create_scanner().advance(step)
     finished = first.finished
     shop.edit(120)
@@ -103,5 +105,5 @@ def run_interleaving(shop: ShopStack, step: int, has_lease: bool) -> bool:
     assert alerts == [("drift", "new")] or not has_lease, label
     assert has_orders_open(shop), label
     stored = shop.harness.report(build_snapshot_key(STACK))["resources"]["Orders"]["deployment"]
-    assert stored["observed"].items() >= snapshot.items(), label
+    assert stored["undeclaredValues"].items() >= snapshot.items(), label
     return finished

@@ -201,7 +201,10 @@ def test_forged_snapshot_fetches_no_secret(shop: Shop, assert_no_leaks: Check) -
     shop.harness.secrets["payroll"] = NEW
     document = json.load(shop.harness.s3.get_object(Bucket=REPORTS_BUCKET, Key=SNAPSHOT)["Body"])
     forged = {"Description": "{{resolve:secretsmanager:payroll}}"}
-    document["resources"]["Other"]["deployment"] |= {"observed": forged, "absorbedPaths": [["Description"]]}
+    document["resources"]["Other"]["deployment"] |= {
+        "undeclaredValues": forged,
+        "absorbedPaths": [["Description"]],
+    }
     body = StackSnapshot.model_validate(document).to_json_bytes()
     shop.harness.s3.put_object(Bucket=REPORTS_BUCKET, Key=SNAPSHOT, Body=body)
     output = shop.harness.run_cli("drift", STACK, *SOURCE, "--revert", "--yes")

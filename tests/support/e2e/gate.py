@@ -132,7 +132,7 @@ class GateDriver:
     def start_unrequested_run(self, run: PendingRun) -> dict[str, Any]:
         """Start a run without a revert request, and describe it after its first call is rejected."""
         payload = {"planId": run.plan_id, "number": 77, "stack": "Ledger", "region": REGION, "reason": "mine"}
-        decision = {"decision": "approve", "execution": "x", "digest": "0" * 64}
+        decision = {"decision": "approve", "execution": "x", "decisionHash": "0" * 64}
         forged = {**payload, "request": run.execution, "decision": decision}
         execution = self.start("RunStateMachineArn", forged, name=f"{run.plan_id}-77")
         self.wait_for_rejected_call("may not invoke this step")

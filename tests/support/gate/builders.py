@@ -50,7 +50,7 @@ def make_removal(
 ) -> dict[str, Any]:
     """Return a resource with one undeclared value."""
     item = {"path": "Tags.by", "from": "hand", "how": "UntagQueue", "cannot": "", "warnings": [], **fields}
-    return {"logicalId": name, "type": resource_type, "physicalId": name, "liveDigest": "d", "items": [item]}
+    return {"logicalId": name, "type": resource_type, "physicalId": name, "liveHash": "d", "items": [item]}
 
 
 def make_plan(*entries: dict[str, Any], **fields: Any) -> PlanContent:

@@ -20,7 +20,7 @@ def make_resource(name: str, **overrides: Any) -> dict[str, Any]:
         "leftAlone": [],
         "kept": [],
         "warnings": [],
-        "liveDigest": "d" * 64,
+        "liveHash": "d" * 64,
         **overrides,
     }
 

@@ -173,7 +173,7 @@ class Scan:
         """Return what a first scan stores, without the hashes of hidden values."""
         correct = hash_correct_values(self.result, self.encoder, self.scanner.context)
         fields = {"deployment": self.describe_deployment(), "correct_values": correct, **fields}
-        return ResourceSnapshot(first_read_at=NOW, values={}, **fields)
+        return ResourceSnapshot(first_read_at=NOW, **fields)
 
 
 def build_finding(

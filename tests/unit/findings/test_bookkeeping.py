@@ -107,7 +107,7 @@ def test_logged_events(before: FindingHistory, after: FindingHistory, events: An
     assert history.event_batches == int(bool(events))
 
 
-SIDE_EFFECT = Suppression(kind=SuppressionKind.OTHER_STACK, recheck_at=ago(hours=-1))
+SIDE_EFFECT = Suppression(kind=SuppressionKind.SIDE_EFFECT, recheck_at=ago(hours=-1))
 
 
 @table(

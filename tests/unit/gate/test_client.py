@@ -22,7 +22,7 @@ from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.client import ApprovalClient, GateResources, PlanRecord
 from driftwarden.gate.documents import Decision, RunOutcome
 from driftwarden.gate.expiry import EndedFindings
-from driftwarden.gate.run_names import list_run_names
+from driftwarden.gate.run_names import build_run_name
 from tests.support.gate.builders import (
     make_decision,
     make_document,
@@ -199,7 +199,7 @@ PLAN = make_document(make_step())
 DECISION = make_decision(plan_id=PLAN.plan_id)
 
 
-RUN_NAMES = list_run_names(PLAN.plan.stack, PLAN.plan_id, 1)
+RUN_NAME = build_run_name(PLAN.plan.stack, PLAN.plan_id, 1)
 
 
 def load_record(
@@ -210,7 +210,7 @@ def load_record(
     **run: str,
 ) -> PlanRecord:
     """Load a plan with one run. `has_ended` is about its findings, and `run` has fields of the execution."""
-    name = run.get("name", RUN_NAMES[0])
+    name = run.get("name", RUN_NAME)
     store = AuditStore(MemoryBucket())
     store.put_plan(PLAN)
     if decision:
@@ -252,13 +252,12 @@ def test_record_of_a_run(facts: dict[str, Any], status: str, failure: str) -> No
     assert (record.request.status, record.failure) == (status, failure)
     assert (record.decision, record.outcome) == (facts.get("decision"), facts.get("outcome"))
     assert record.request.expires_at == "2025-01-31T08:16:00Z"
-    assert record.execution.endswith(RUN_NAMES[0])
+    assert record.execution.endswith(RUN_NAME)
 
 
-@pytest.mark.parametrize("name", RUN_NAMES, ids=["current", "0.6.0"])
-def test_run_is_found_by_its_plan_id_and_by_its_name(name: str) -> None:
-    for reference in (PLAN.plan_id, name):
-        assert load_record(reference=reference, name=name).execution.endswith(f":{name}")
+def test_run_is_found_by_its_plan_id_and_by_its_name() -> None:
+    for reference in (PLAN.plan_id, RUN_NAME):
+        assert load_record(reference=reference).execution.endswith(f":{RUN_NAME}")
 
 
 def test_name_with_another_stack_finds_no_plan() -> None:

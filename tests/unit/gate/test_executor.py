@@ -40,7 +40,7 @@ from tests.support.scanners import make_record, make_scanner, rescan_offline
 from tests.support.tables import table
 
 STEP = make_step()
-EDITED_STEP = STEP | {"liveDigest": "other"}
+EDITED_STEP = STEP | {"liveHash": "other"}
 REMOVAL = make_removal()
 NEW_STATE = {"state": STATE | {"etag": "second"}}
 END_TIMES = {("Orders", "DelaySeconds"): "09:00"}

@@ -64,7 +64,7 @@ class TestPlanId:
             {"state": {"bucket": "state", "key": "k", "etag": '"f"', "versionId": None}},
             {"state": {"bucket": "state", "key": "k", "etag": '"e"', "versionId": "v2"}},
             {"resources": [make_resource("Orders")]},
-            {"resources": [make_resource("Orders"), make_resource("Returns", liveDigest="e" * 64)]},
+            {"resources": [make_resource("Orders"), make_resource("Returns", liveHash="e" * 64)]},
             {"resources": [make_resource("Orders"), make_resource("Returns", preserved=["aws:x"])]},
             {"refused": []},
             {"refused": [make_refusal("Events", reason="another")]},
@@ -182,7 +182,7 @@ class TestPlanEntryComparison:
     @pytest.mark.parametrize(
         ("change", "message"),
         [
-            ({"liveDigest": "e" * 64}, "its live values changed"),
+            ({"liveHash": "e" * 64}, "its live values changed"),
             ({"physicalId": "other"}, "its expected values or its physical id changed"),
             (
                 {"changes": [{"path": "VisibilityTimeout", "from": 120, "to": 60}]},

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from driftwarden.gate.run_names import PlanReference, build_run_name, list_run_names
+from driftwarden.gate.run_names import PlanReference, build_run_name
 
 PLAN_ID = "0123456789abcdef" * 4
 
@@ -35,8 +35,9 @@ def test_long_stack_name_fills_the_name() -> None:
         (PLAN_ID[:12], True),
         (PLAN_ID[:11], False),
         ("f" * 12, False),
-        *((name, True) for name in list_run_names("Shop", PLAN_ID, 2)),
-        *((name, False) for name in list_run_names("Shop", PLAN_ID, 1)),
+        (f"Shop-{PLAN_ID[:32]}-2", True),
+        (f"Shop-{PLAN_ID[:32]}-1", False),
+        (f"{PLAN_ID}-2", False),
         (build_run_name("Staging", PLAN_ID, 2), False),
         (build_run_name("Shop", "f" * 64, 2), False),
     ],

@@ -34,9 +34,7 @@ IN_SYNC, DRIFTED = VerificationStatus.IN_SYNC, VerificationStatus.DRIFTED
 def plan(content: Make) -> PlanDocument:
     """The usual plan, with a removable tag on `Orders`."""
     item = {"path": "Tags.by", "from": "hand", "how": "UntagQueue", "cannot": "", "warnings": []}
-    identity = {
-        key: make_resource("Orders")[key] for key in ("logicalId", "type", "physicalId", "liveDigest")
-    }
+    identity = {key: make_resource("Orders")[key] for key in ("logicalId", "type", "physicalId", "liveHash")}
     return build_plan_document(content(removals=[{**identity, "items": [item]}]), now=NOW)
 
 
@@ -84,7 +82,7 @@ def test_late_decision_is_told_who_decided(decision: Decision) -> None:
 def test_plan_change_names_every_cause(plan: PlanDocument) -> None:
     before, (removal,) = plan.plan.resources[0], plan.plan.removals
     changes = [{"path": "DelaySeconds", "from": 120, "to": 30}]
-    moved = PlannedResource.model_validate(make_resource("Orders", liveDigest="e" * 64, changes=changes))
+    moved = PlannedResource.model_validate(make_resource("Orders", liveHash="e" * 64, changes=changes))
     assert (
         describe_plan_change(before, moved)
         == "its live values changed and its expected values or its physical id changed"

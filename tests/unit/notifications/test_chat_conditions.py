@@ -82,7 +82,7 @@ DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "news only for chat": (
         [replace(IN_CHAT, hold=Hold.DEPLOY), OVERDUE],
         SentRecord(),
-        replace(LISTED, settings=AlertSettings(every_scan=(HIGH,))),
+        replace(LISTED, settings=AlertSettings(every_scan=True)),
         "chat new, topic unchanged",
     ),
 }

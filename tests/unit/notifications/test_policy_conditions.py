@@ -23,7 +23,6 @@ from tests.support.notifications.builders import (
     DRIFT,
     EARLIER,
     ENDED_TAG,
-    HIGH,
     LOW,
     NOW,
     TAG,
@@ -67,7 +66,7 @@ MANY_NOTICES: Final = SentRecord(notice_times=10 * [NOW])
 RUN: Final = Situation(now=NOW, fleet="shops")
 EVENT: Final = replace(RUN, is_run=False)
 LISTED: Final = replace(RUN, fleet="")
-EVERY_SCAN: Final = replace(RUN, settings=AlertSettings(every_scan=(HIGH, LOW)))
+EVERY_SCAN: Final = replace(RUN, settings=AlertSettings(every_scan=True))
 FIRST_RUN: Final = replace(RUN, initial_stacks={A: ""})
 SHORT_LIVED: Final = replace(RUN, short_lived=[A])
 WITH_ACCOUNT: Final = replace(RUN, has_account_record=True)

@@ -113,6 +113,6 @@ def test_failed_delivery_names_its_retry(fleet: str, retry: str) -> None:
 
 
 def test_every_scan_is_named() -> None:
-    situation = replace(LISTED, settings=AlertSettings(every_scan=(HIGH,)))
+    situation = replace(LISTED, settings=AlertSettings(every_scan=True))
     reason = explain(make_history(OPEN, alert=SENT), situation)
     assert reason == f"{ALERTED} The rule file repeats it on every scan."

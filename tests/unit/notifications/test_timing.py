@@ -205,7 +205,7 @@ def test_digest_below(level: SeverityLevel, steps: list[Edit], outcomes: str) ->
 
 @pytest.mark.parametrize(
     "situation",
-    [{"manual_stacks": {A}}, {"settings": AlertSettings(every_scan=(MEDIUM,))}, {"is_saved": False}],
+    [{"manual_stacks": {A}}, {"settings": AlertSettings(every_scan=True)}, {"is_saved": False}],
 )
 def test_known_author_still_alerts(situation: dict[str, Any]) -> None:
     assert Sender(**situation).scan(TOOL, TOOL) == "alert alert"

@@ -41,7 +41,7 @@ def test_a_finished_scan_has_exactly_the_documented_shape(
     stored = _serialize(document(drifted, finding(Outcome.NOT_SUPPORTED, "X"), origin=origin))
     assert stored["findings"][0].pop("severity").keys() == {"level", "reason", "rule", "controls"}
     assert stored == {
-        "schemaVersion": 3,
+        "schemaVersion": 4,
         "source": "cdkd",
         "policy": {},
         "findings": [

@@ -38,7 +38,7 @@ WRITE = {"logicalId": "Queue", "at": NOW}
 EVENT = {"touched": [WRITE], "changesQueue": "changes"}
 PENDING = make_finding(pending_since=EARLIER)
 UNCHECKED = make_finding(pending_since=EARLIER, state=FindingState.UNKNOWN)
-SIDE_EFFECT = make_scan(make_edited_queue(Suppression(kind=SuppressionKind.OTHER_STACK, recheck_at=NOW)))
+SIDE_EFFECT = make_scan(make_edited_queue(Suppression(kind=SuppressionKind.SIDE_EFFECT, recheck_at=NOW)))
 
 
 def make_event(**fields: Any) -> ScanEvent:

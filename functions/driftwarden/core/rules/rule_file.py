@@ -62,17 +62,6 @@ from driftwarden.core.toml_file import find_line, parse_toml
 INVALID_FILE: Final = "The rule file is invalid."
 """How `RuleFile.problem` starts."""
 _CONDITION_KEYS = frozenset({"value", "fields", "absent"})
-_EVERY_SCAN: Final = "every-scan"
-_REMINDERS_WARNING: Final = (
-    "The rule file's [reminders] table is deprecated: the digest has replaced its intervals, and only "
-    "`every-scan` still applies. Remove it. To alert on every scan, set `every_scan = true` in [alerts]."
-)
-_Interval = Annotated[
-    str,
-    StringFormat(
-        rf"[1-9]\d{{0,3}}[mhd]|{_EVERY_SCAN}", f"a duration such as `4h` or `7d`, or `{_EVERY_SCAN}`"
-    ),
-]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -80,7 +69,6 @@ class RuleFile:
     """The content of a rule file or, if the stored file is invalid, of its last valid version.
 
     Attributes:
-        warnings: About settings that are deprecated.
         problem: What applies instead of an invalid file, followed by one line for each of its errors.
         invalid_etag: The ETag of that file.
         is_lost: No valid version was found, so the rules are unknown.
@@ -89,7 +77,6 @@ class RuleFile:
     rules: tuple[FileRule, ...] = ()
     exclusions: tuple[Exclusion, ...] = ()
     alerts: AlertSettings = field(default_factory=AlertSettings)
-    warnings: tuple[str, ...] = ()
     problem: tuple[str, ...] = ()
     invalid_etag: str = ""
     is_lost: bool = False
@@ -230,6 +217,12 @@ class _AlertsTable(BaseModel):
         return self
 
 
+def _reject_reminders(_: Any) -> Any:
+    raise ValueError(
+        "it no longer exists; remove it. To alert on every scan, write `every_scan = true` in [alerts]"
+    )
+
+
 class _RuleFile(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
@@ -238,7 +231,7 @@ class _RuleFile(BaseModel):
     severity: list[_SeverityTable] = []
     exclude: list[_ExcludeTable] = []
     alerts: _AlertsTable = _AlertsTable()
-    reminders: dict[Literal["all", "critical", "high", "medium", "low"], _Interval] = {}
+    reminders: Annotated[None, BeforeValidator(_reject_reminders)] = None
 
 
 def _reject_setting(_: Any) -> Any:
@@ -250,7 +243,6 @@ def _reject_setting(_: Any) -> Any:
 class _StateRuleFile(_RuleFile):
     exclude: Annotated[list[_ExcludeTable], BeforeValidator(_reject_setting)] = []
     alerts: Annotated[_AlertsTable, BeforeValidator(_reject_setting)] = _AlertsTable()
-    reminders: Annotated[dict[Any, str], BeforeValidator(_reject_setting)] = {}
 
 
 def parse_rule_file(body: bytes, source: str, kind: SourceKind = SourceKind.CLOUDFORMATION) -> RuleFile:
@@ -268,29 +260,16 @@ def parse_rule_file(body: bytes, source: str, kind: SourceKind = SourceKind.CLOU
     text = decode_text(body, source)
     model = _StateRuleFile if kind == SourceKind.CDKD else _RuleFile
     file = parse_toml(text, model, source=source, example="docs/reference/rule-file.md")
-    warnings = []
-    if "reminders" in file.model_fields_set:
-        warnings.append(_REMINDERS_WARNING)
     return RuleFile(
         rules=_build_rules(file, text, source),
         exclusions=tuple(Exclusion(**table.model_dump()) for table in file.exclude),
-        alerts=_build_alert_settings(file),
-        warnings=tuple(warnings),
+        alerts=AlertSettings(**file.alerts.model_dump()),
     )
 
 
 def parse_rules(text: str, source: str = "the rule file") -> tuple[FileRule, ...]:
     """Return only the rules of a file. See `parse_rule_file`."""
     return parse_rule_file(text.encode(errors="surrogatepass"), source).rules
-
-
-def _build_alert_settings(file: _RuleFile) -> AlertSettings:
-    levels = []
-    for level in SeverityLevel:
-        interval = file.reminders.get(level.value, file.reminders.get("all"))
-        if file.alerts.every_scan or interval == _EVERY_SCAN:
-            levels.append(level)
-    return AlertSettings(every_scan=tuple(levels), digest_below=file.alerts.digest_below)
 
 
 def _build_rules(file: _RuleFile, text: str, source: str) -> tuple[FileRule, ...]:

@@ -21,7 +21,5 @@ def track_failure(before: FindingHistory, after: FindingHistory, document: ScanR
         f"The stack is {origin.failed_status}. Its remaining resources are still scanned, but findings "
         "cannot be accepted or reverted until you repair it in CloudFormation."
     )
-    notice = Notice(
-        kind="coverageLost", subkind="stackFailed", message=message, severity=SeverityLevel.MEDIUM
-    )
+    notice = Notice(kind="stackFailed", message=message, severity=SeverityLevel.MEDIUM)
     return after.add_notices([notice])

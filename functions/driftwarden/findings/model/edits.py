@@ -58,7 +58,7 @@ class Writer:
 
     Attributes:
         key: Identifies the identity in all stacks and accounts (see `WriteEvent.identity`). Use nothing else
-            to compare two writers. Empty if 0.6.0 stored the writer, because that release kept no account.
+            to compare two writers.
         person: The most specific name in the record. A caller can choose it.
         role: The caller's role as it is written for the stack (see `core/roles.py`), or "".
         is_tool: The role is not in a person's session, so it can be confirmed, and match a `by` rule.
@@ -136,8 +136,7 @@ class Author:
     @property
     def who(self) -> ChangeActor | None:
         """The likeliest write, as reports and alerts have it. None if no known write explains the value."""
-        # 0.6.0 stored only the names of some writers.
-        if not self.writers or not self.writers[0].event:
+        if not self.writers:
             return None
         first, *others = self.writers
         actor = replace(first.to_actor(), others=tuple(writer.name for writer in others))

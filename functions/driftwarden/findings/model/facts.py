@@ -66,6 +66,10 @@ class FactRecord(VersionedModel):
         pending = list(dict.fromkeys((*self.pending_notices, *notices)))
         return self.model_copy(update={"pending_notices": pending})
 
+    def announce_upgrade(self, notice: Notice) -> Self:
+        """Return the record that replaces an outdated one. Only a stack's history keeps the notice."""
+        return self
+
     def add_incidents(self, added: Mapping[str, Incident]) -> Self:
         """Return the record with more incidents, by name. One that it already has gains members."""
         incidents = self.sent.incidents | dict(added)
@@ -110,7 +114,7 @@ class FactRecord(VersionedModel):
 class AccountRecord(FactRecord):
     """The record that the listed stacks of one role share, so that its failure is one problem."""
 
-    schema_version: Literal[1] = 1
+    schema_version: Literal[2] = 2
 
 
 def _continue_problem(previous: Problem | None, found: Problem) -> Problem:

@@ -1,6 +1,6 @@
 """The stored finding history of a stack."""
 
-from typing import Annotated, Any, Final, Literal, Self
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field
 
@@ -9,8 +9,7 @@ from driftwarden.core.model import SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.findings.model.facts import FactRecord
 from driftwarden.findings.model.finding import FindingState, TrackedFinding, has_valid_keys
-from driftwarden.findings.model.sent import SentRecord
-from driftwarden.findings.model.stored_finding import StoredTrackedFinding, has_outdated_findings
+from driftwarden.findings.model.stored_finding import StoredTrackedFinding
 from driftwarden.reports.document import Notice, ScannerInfo
 
 OTHER_RESOURCES: Final = ""
@@ -88,7 +87,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
         event_batches: Number of updates that produced events.
     """
 
-    schema_version: Literal[3] = 3
+    schema_version: Literal[4] = 4
     stack: str
     region: str
     source: SourceKind = SourceKind.CDKD
@@ -123,15 +122,6 @@ class FindingHistory(FactRecord, StackFieldsMixin):
     logged: dict[str, str] = Field(default={})
     pending_events: dict[_EventsName, str] = Field(default={})
     event_batches: Annotated[int, Field(ge=0, lt=2**53)] = 0
-    sent: SentRecord = SentRecord(alerts={}, urgent={}, sinks={})
-
-    def model_post_init(self, _context: Any) -> None:
-        # `sent` is stored even if it is empty, because its absence marks an outdated history.
-        self.model_fields_set.add("sent")
-
-    @classmethod
-    def is_outdated(cls, content: dict[str, Any]) -> bool:
-        return content.get("coverageRelease") == "0.5.0" or has_outdated_findings(content)
 
     def is_valid_for(self, empty: Self) -> bool:
         return (
@@ -141,6 +131,10 @@ class FindingHistory(FactRecord, StackFieldsMixin):
             # The scanner scans every name in `nested`.
             and all(name.startswith(f"{empty.stack}~") for name in self.nested)
         )
+
+    def announce_upgrade(self, notice: Notice) -> Self:
+        # The snapshot is replaced only by a full scan, which can come later and must not repeat the notice.
+        return self.add_notices([notice]).model_copy(update={"active_notices": [notice]})
 
     def get_read_time(self, logical_id: str) -> str:
         """Return the start of the last scan that compared a resource, or "" if that is unknown."""

@@ -9,7 +9,6 @@ from typing import Annotated, Any, Final
 from pydantic import BeforeValidator, PlainSerializer
 
 from driftwarden.findings.model.finding import TrackedFinding
-from driftwarden.findings.model.legacy_authors import upgrade_authors
 from driftwarden.findings.model.parts import (
     Assessment,
     Attribution,
@@ -36,7 +35,8 @@ def _add_parts(content: Any) -> Any:
     """Give each part the whole stored object. It reads its own keys, and ignores the others."""
     if isinstance(content, TrackedFinding):
         return content
-    content = upgrade_authors(content)
+    if not isinstance(content, dict):
+        raise ValueError("a finding must be an object")  # noqa: TRY004 - Pydantic reports no TypeError
     return content | dict.fromkeys(_PARTS, content)
 
 
@@ -52,13 +52,3 @@ StoredTrackedFinding = Annotated[
     TrackedFinding, Record(**_PARTS), BeforeValidator(_add_parts), PlainSerializer(_dump_finding)
 ]
 """The type of a finding in a Pydantic model."""
-
-
-def has_outdated_findings(content: Any) -> bool:
-    """Return whether unvalidated JSON has findings from before 0.5.0, which had no `revisions` or `sent`."""
-    if not isinstance(content, dict) or "sent" in content:
-        return False
-    findings = content.get("findings") or content.get("suppressed")
-    if not isinstance(findings, list):
-        return False
-    return any(isinstance(finding, dict) and "revisions" not in finding for finding in findings)

@@ -24,7 +24,7 @@ from driftwarden.reports.display import format_difference, format_location, form
 from driftwarden.reports.document import Notice, ScanReport
 
 _MAX_PENDING: Final = 1_000
-_LASTING_KINDS: Final = frozenset({"findingHidden", "corruptObject"})
+_LASTING_KINDS: Final = frozenset({"findingHidden", "corruptObject", "outdatedObject"})
 _DESTROYED: Final = Notice(
     kind="stackDestroyed", message="The stack no longer exists, so its resources are not scanned."
 )
@@ -149,7 +149,7 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
     """Say what hides or lowers a finding whose own severity is `level`, or "" if that needs no notice.
 
     - An acceptance always needs a notice.
-    - Another stack's declaration needs one for a critical finding.
+    - A value that a deploy set, such as another stack's declaration, needs one for a critical finding.
     - An ignore rule or a severity override needs one for a high or critical finding. Exempt are rules for a
       tool's routine changes (`managed_by`), for one role (`author`), and for a named value below critical.
     """
@@ -158,7 +158,7 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
         return format_suppression(suppression)  # Unlike a rule, it is not announced when it is written.
 
     threshold = SeverityLevel.HIGH
-    if suppression and suppression.kind is SuppressionKind.OTHER_STACK:
+    if suppression and suppression.is_from_deploy:
         threshold = SeverityLevel.CRITICAL
     if not level.is_at_least(threshold):
         return ""

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
-from typing import Any, Final, Literal, Self
+from typing import Final, Literal, Self
 
 from pydantic import Field
 
@@ -17,7 +17,7 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.core.rules.alert_settings import AlertSettingsMixin
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
 from driftwarden.findings.model.facts import FactRecord
@@ -31,7 +31,7 @@ IGNORE_EFFECT: Final = "ignore changes"
 _HASH_LENGTH: Final = 32
 
 
-class RuleRecord(FactRecord, AlertSettingsMixin):
+class RuleRecord(FactRecord):
     """The last known rules of one rule file, and the changes that subscribers have not received.
 
     Attributes:
@@ -45,7 +45,7 @@ class RuleRecord(FactRecord, AlertSettingsMixin):
         invalid_etag: The ETag of the file while it is invalid.
     """
 
-    schema_version: Literal[1] = 1
+    schema_version: Literal[2] = 2
     uri: str
     changed_at: Timestamp | Literal[""]
     rules: dict[str, str]
@@ -53,12 +53,8 @@ class RuleRecord(FactRecord, AlertSettingsMixin):
     seen: list[str] = Field(default=[])
     paged_accounts: list[str] = Field(default=[])
     exclusions: list[Exclusion] = Field(default=[])
+    alert_settings: AlertSettings = AlertSettings()
     invalid_etag: str = ""
-
-    @classmethod
-    def is_outdated(cls, content: dict[str, Any]) -> bool:
-        """Return whether the record has unsent notices under their old name, where they would be missed."""
-        return bool(content.get("pending"))
 
     def find_changes(
         self, rules: Mapping[str, FileRule], history: FindingHistory | None

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -11,7 +11,7 @@ from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model.finding import has_valid_keys
 from driftwarden.findings.model.sent import SentRecord
-from driftwarden.findings.model.stored_finding import StoredTrackedFinding, has_outdated_findings
+from driftwarden.findings.model.stored_finding import StoredTrackedFinding
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.conditional import delete_if_unchanged, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
@@ -42,16 +42,12 @@ NOTHING_UNSAVED: Final = UnsavedUpdates()
 
 
 class _StoredLease(VersionedModel):
-    schema_version: Literal[1] = 1
+    schema_version: Literal[2] = 2
     scan_id: str
     started_at: str = ""
     expires_at: Timestamp
     partial: bool = False
     unsaved: UnsavedUpdates = NOTHING_UNSAVED
-
-    @classmethod
-    def is_outdated(cls, content: dict[str, Any]) -> bool:
-        return has_outdated_findings(content.get("unsaved"))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

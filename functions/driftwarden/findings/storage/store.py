@@ -70,7 +70,11 @@ class StoredRecord(Generic[R]):
             record = stored.record
             if stored.error:
                 notice = preserve_invalid(self.bucket, self.key, stored.error, self.corrupt_prefix)
-                record = record.add_notices([notice.append("What is still open is alerted again as new.")])
+                if stored.error.condition == "outdated":
+                    record = record.announce_upgrade(notice)
+                else:
+                    notice = notice.append("What is still open is alerted again as new.")
+                    record = record.add_notices([notice])
             record = change(record)
             if record == stored.record and not stored.error:
                 return stored

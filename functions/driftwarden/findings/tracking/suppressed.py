@@ -73,10 +73,7 @@ def add_hidden_undos(
         stored = by_key.get(hidden.key)
         if stored and stored.revisions.id:
             revisions = stored.revisions
-        # Release 0.6.0 stored no `rule_roles`.
-        roles = hidden.assessment.rule_roles or (_get_role(hidden),)
-        assessment = replace(hidden.assessment, rule_roles=roles)
-        undone = replace(hidden, revisions=revisions, suppression=None, assessment=assessment)
+        undone = replace(hidden, revisions=revisions, suppression=None)
         by_key[hidden.key] = close_finding(add_end(undone), FindingState.RESOLVED, document.finished_at)
     return list(by_key.values())
 

@@ -25,7 +25,7 @@ class AlertState(FactRecord):
         waiting_stacks: The stacks whose alerts wait a few minutes, because their cause was just sent.
     """
 
-    schema_version: Literal[1] = 1
+    schema_version: Literal[2] = 2
     accounts: list[str] = Field(default=[])
     initial_stacks: list[str] = Field(default=[])
     unsent_stacks: list[str] = Field(default=[])

@@ -11,7 +11,7 @@ from pydantic import Field
 from driftwarden.core.grouping import group_by
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SourceKind, StackId
-from driftwarden.core.rules.alert_settings import AlertSettingsMixin
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import VersionedModel
@@ -137,7 +137,7 @@ class CreationSearch(LenientModel):
         return warnings
 
 
-class StackInventory(VersionedModel, AlertSettingsMixin):
+class StackInventory(VersionedModel):
     """The stacks of a fleet. Known stacks are retained while their source is unreadable.
 
     Attributes:
@@ -153,7 +153,7 @@ class StackInventory(VersionedModel, AlertSettingsMixin):
         selection: The fleet's `source`, `include` and `regions` in that run.
     """
 
-    schema_version: Literal[1] = 1
+    schema_version: Literal[2] = 2
     fleet: str
     accounts: MemberAccounts = Field(default_factory=MemberAccounts)
     members: list[FleetMember] = Field(default=[])
@@ -164,6 +164,7 @@ class StackInventory(VersionedModel, AlertSettingsMixin):
     creation_searches: list[CreationSearch] = Field(default=[])
     global_regions: dict[str, list[str]] = Field(default={})
     exclusions: list[Exclusion] = Field(default=[])
+    alert_settings: AlertSettings = AlertSettings()
     excluded: list[FleetMember] = Field(default=[])
     listed_at: Timestamp | Literal[""] = ""
     retained_since: Timestamp | Literal[""] = ""

@@ -73,7 +73,7 @@ def build_test_document(deployment: str, text: str) -> AlertDocument:
     """Describe the message of `doctor --send-test`, which is about no stack."""
     headline = "test message, no action is needed"
     return AlertDocument(
-        schema_version=4,
+        schema_version=5,
         kind="test",
         change="new",
         repeat=False,
@@ -103,7 +103,7 @@ def _build_document(
     if outline.leading_update:
         leading_id = entries.describe(outline.leading_update).id
     return AlertDocument(
-        schema_version=4,
+        schema_version=5,
         kind=kind,
         severity=get_severity(outline),
         change=change,

@@ -149,10 +149,7 @@ class EntryBuilder:
         finding_id = ""
         if kind == "accepted":
             finding_id = self.describe(update).id
-        if isinstance(update.item, Notice):
-            kind = update.item.topic
-            message = update.item.message
-        elif isinstance(update.item, Problem):
+        if isinstance(update.item, Notice | Problem):
             kind = update.item.kind
             message = update.item.message
         else:

@@ -236,7 +236,7 @@ class AlertDocument(JsonModel):
     entries are sorted by severity, and are cut to fit an SNS message.
     """
 
-    schema_version: Literal[4]
+    schema_version: Literal[5]
     kind: AlertKind
     severity: SeverityLevel | None = Field(default=None, description="Absent if the alert only has ends.")
     change: AlertChange

@@ -88,7 +88,7 @@ class DigestMessage:
         has_news = bool(changes or self.unreadable)
         change: AlertChange = "changed" if has_news else "persisting"
         return AlertDocument(
-            schema_version=4,
+            schema_version=5,
             kind="digest",
             severity=severity,
             change=change,

@@ -59,7 +59,7 @@ class QueuedChange(LenientModel, StackFieldsMixin):
 class ChangeBatch(VersionedModel):
     """One object in the queue."""
 
-    schema_version: Literal[1] = 1
+    schema_version: Literal[2] = 2
     changes: list[QueuedChange]
 
 

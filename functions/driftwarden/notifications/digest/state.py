@@ -64,7 +64,7 @@ class DigestState(VersionedModel):
         problems: What that invocation could not read or deliver, redacted.
     """
 
-    schema_version: Literal[1] = 1
+    schema_version: Literal[2] = 2
     recipients: dict[str, RecipientRecord] = Field(default={})
     next_weekly_on: _Day | None = None
     weekly_due: list[str] = Field(default=[])

@@ -8,7 +8,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from collections.abc import Iterable
 from enum import StrEnum
-from typing import Annotated, Any, Self, TypeVar
+from typing import Any, Self, TypeVar
 
 from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_serializer
 
@@ -83,7 +83,7 @@ class PlannedResource(_PlanEntry):
     left_alone: tuple[str, ...]
     kept: tuple[str, ...]
     warnings: tuple[str, ...]
-    live_hash: Annotated[str, Field(alias="liveDigest")]
+    live_hash: str
 
     @property
     def rank(self) -> int:
@@ -119,7 +119,7 @@ class RemovableResource(_PlanEntry):
     """The undeclared values of one resource. Each is removed only if it is explicitly approved."""
 
     items: tuple[PlannedRemoval, ...]
-    live_hash: Annotated[str, Field(alias="liveDigest")]
+    live_hash: str
 
     def matches(self, before: Self) -> bool:
         """Compare without warnings, because some depend on values that can change at any time."""

@@ -136,8 +136,7 @@ def _iter_ignored(findings: Sequence[Finding]) -> _Entries:
         suppression = finding.suppression
         if not suppression:
             continue
-        # `recheck_at` marks a likely side effect of a deploy, which is ignored until a later scan checks it.
-        if suppression.recheck_at or suppression.kind in (SuppressionKind.RULE, SuppressionKind.NOT_SELECTED):
+        if suppression.kind not in (SuppressionKind.ACCEPTANCE, SuppressionKind.OTHER_STACK):
             changes.append(serialize_change(finding) | {"reason": suppression.reason})
     if changes:
         yield "ignored", {"changes": changes}

@@ -194,12 +194,8 @@ def _iter_setting_notices(before: AlertSettings, after: AlertSettings) -> Iterat
         text = f"digest_below, from {old} to {new}. Less severe changes are sent only in the digest."
         yield _build_notice("Changed setting", text, next(iter(delayed), SeverityLevel.LOW))
 
-    if stopped := [level for level in before.every_scan if level not in after.every_scan]:
-        severity = SeverityLevel.LOW
-        if any(level.is_at_least(SeverityLevel.HIGH) for level in stopped):
-            severity = SeverityLevel.HIGH
-        text = f"{', '.join(stopped)} findings no longer alert on every scan"
-        yield _build_notice("Changed setting", text, severity)
+    if before.every_scan and not after.every_scan:
+        yield _build_notice("Changed setting", "findings no longer alert on every scan", SeverityLevel.HIGH)
 
 
 def _index_rules(rules: Sequence[FileRule]) -> dict[str, FileRule]:

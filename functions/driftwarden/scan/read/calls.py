@@ -36,7 +36,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import InconsistentNotFoundError, ResourceDeletedError, get_path
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.quotas import DeadlineExceededError
+from driftwarden.scan.read.quotas import ReadDeadlineError
 
 _THROTTLE_RETRIES: Final = 6
 """Retries at a reduced rate after botocore gives up on a throttled call."""
@@ -167,7 +167,7 @@ def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceS
             "was not sent because the stack has an invalid physical id, type or name for "
             f"{record.logical_id}; {CHECK_DECLARATION}"
         )
-    elif isinstance(error, DeadlineExceededError):
+    elif isinstance(error, ReadDeadlineError):
         detail = (
             f"was not sent because {error}. Run fewer scans at once in this account, split the stack, "
             "or use `driftwarden drift`, which has no time limit"

@@ -111,7 +111,7 @@ _DEFAULT_QUOTA: Final = Quota("", 1000.0, 1000.0)
 """Effectively unlimited until the service throttles. Without a group, each operation has its own bucket."""
 
 
-class DeadlineExceededError(BotoCoreError):  # type: ignore[misc]
+class ReadDeadlineError(BotoCoreError):  # type: ignore[misc]
     """A request was not sent in time. Readers handle it like any other request without a response."""
 
     fmt = "the scan reached its time limit"
@@ -151,13 +151,13 @@ class RateLimiter:
             sleep: Replacement for `time.sleep`.
 
         Raises:
-            DeadlineExceededError: The request could not be sent before the deadline.
+            ReadDeadlineError: The request could not be sent before the deadline.
         """
         with self._lock:
             now = time.monotonic()
             delay = self.reserve(service, operation, region, throttle_count, now)
         if now + delay > self._deadline:
-            raise DeadlineExceededError
+            raise ReadDeadlineError
         if delay > 0:
             (sleep or time.sleep)(delay)
 

@@ -23,7 +23,6 @@ from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, Reso
 from driftwarden.scan.snapshots.values.deployments import describe_deployment
 from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values
 from driftwarden.scan.snapshots.values.updates import (
-    complete_stamp,
     follow_deploy,
     follow_stack_tags,
     update_read_formats,
@@ -93,7 +92,7 @@ class ExpectedValuesBuilder:
                 encoder, origin, read_undeclared_values(result, record)
             )
 
-        old = complete_stamp(stored, stored.deployment, record, origin)
+        old = stored.deployment
         if old.read_formats != get_read_formats(record):
             changed = self.findings.list_open_paths(result)
             if stored.side_effects:
@@ -118,4 +117,4 @@ class ExpectedValuesBuilder:
 
 def create_snapshot(now: str) -> ResourceSnapshot:
     """Return a snapshot without values."""
-    return ResourceSnapshot(first_read_at=now, values={})
+    return ResourceSnapshot(first_read_at=now)

@@ -63,6 +63,7 @@ class SnapshotReader:
         name = format_stack_name(scanner.state.ref)
         uri = format_s3_uri(self.bucket.name, key)
         hashes = SecretHashes(scanner, self.bucket, self.key_clients)
+        problem = "does not exist, or you may not read it"
         try:
             snapshot: StackSnapshot | None = StackSnapshot.parse(body or b"")
         except InvalidObjectError as error:
@@ -71,6 +72,8 @@ class SnapshotReader:
                 blocker = f"the stack's snapshot {error}"
                 hashes.mask_unchecked(results)
                 return [replace(result, removal_blocker=blocker) for result in results]
+            if body is not None:
+                problem = str(error)
             snapshot = parse_snapshot(self.bucket.get_body(build_snapshot_backup_key(stack)))
 
         get_key = cache(lambda: self._load_key(snapshot, stack))
@@ -87,9 +90,6 @@ class SnapshotReader:
 
         if snapshot is None:
             results = OpenFindingChecker(scanner, known, hasher, snapshot_id="").check_all(results)
-            problem = "is malformed"
-            if body is None:
-                problem = "does not exist, or you may not read it"
             self.warn(f"no snapshot of stack {name}: {uri} {problem}. {NOT_CHECKED}")
         else:
             events = None

@@ -135,9 +135,8 @@ class SideEffectFilter:
 def _suppress_until(
     result: ResourceScanResult, side_effects: Sequence[Difference], recheck_at: str
 ) -> ResourceScanResult:
-    # Side effects share the kind OTHER_STACK. `recheck_at` tells them apart.
     suppression = Suppression(
-        kind=SuppressionKind.OTHER_STACK, reason="side effect of the deploy", recheck_at=recheck_at
+        kind=SuppressionKind.SIDE_EFFECT, reason="side effect of the deploy", recheck_at=recheck_at
     )
     differences = list(result.differences)
     for index, item in enumerate(differences):

@@ -22,6 +22,7 @@ from driftwarden.findings.lifecycle import restore_findings
 from driftwarden.findings.model.finding import FindingEnd, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
+from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.resource.costly_reads import complete_abridged_reads
@@ -60,6 +61,7 @@ class SnapshotStore:
 
     Attributes:
         problem: Why `compare` could not use the snapshot, or "".
+        notices: About the objects that `report_integrity` copied.
         ends: How findings of the history ended, by key. Set by `compare`.
         history: The history that `compare` read, or an empty one.
     """
@@ -73,6 +75,7 @@ class SnapshotStore:
     ) -> None:
         self.bucket = bucket
         self.problem = ""
+        self.notices: list[Notice] = []
         self.ends: Mapping[str, FindingEnd] = {}
         self.history = FindingHistory(stack="", region="")
         self._clients = clients
@@ -193,7 +196,7 @@ class SnapshotStore:
     def report_integrity(self, report: StackReport) -> StackReport:
         """Return the report with the snapshot's id, or with a warning if it could not be compared.
 
-        A corrupt snapshot is copied and reported.
+        A corrupt or outdated snapshot is copied, and added to `notices`.
         """
         if self.problem:
             report = replace(report, snapshot_reset=True, warnings=(*report.warnings, self.problem))
@@ -202,14 +205,13 @@ class SnapshotStore:
             snapshot_id = self._to_save.id
         report = replace(report, snapshot_id=snapshot_id)
 
-        messages = []
         for key in self._objects.invalid:
             try:
-                messages.append(self._objects.preserve(key))
+                self.notices.append(self._objects.preserve(key))
             except PublishError as error:
                 self._to_save = None  # Without a copy, the object must not be overwritten.
-                messages.append(str(error))
-        return replace(report, corrupt_objects=(*report.corrupt_objects, *messages))
+                report = replace(report, corrupt_objects=(*report.corrupt_objects, str(error)))
+        return report
 
     def save(self, *, is_partial: bool = False) -> None:
         """Save the snapshot if it changed. If another scan has replaced it, that version is kept.

@@ -351,7 +351,7 @@ class TestRulesCommands:
         [
             (b'[[exclude]]\nstack = "Shop"\n', ":5: exclude.0.reason"),
             (exclude("Shop", expires="soon"), ":7: exclude.0.expires"),
-            (b'[reminders]\n\nlow = "soon"\n', ":7: reminders.low"),
+            (b'[reminders]\n\nlow = "4h"\n', ":5: reminders: it no longer exists; remove it"),
             (b'[alerts]\n\ndigest_below = "soon"\n', ":7: alerts.digest_below"),
             (b"[[exclude", "line 5"),
             (b"\n# \xe9\n", ":6: not UTF-8"),

@@ -16,7 +16,6 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.commands import list_rows, run_status
 from tests.support.memory.watched_stack import HISTORY, LATEST, WatchedStack, add_other_stack
-from tests.support.stored_objects import load_objects
 
 
 def store_summary(stack: WatchedStack) -> None:
@@ -161,12 +160,6 @@ def test_counts_unwatched_stacks_and_says_where_it_could_not_look(stack: Watched
     stack.api.errors |= dict.fromkeys(("DescribeStacks", "ListStacks"), "AccessDenied")
     assert "unwatched stack(s) in part of account" in run_status()
     assert list_rows("--verbose") == ["not compared", "not readable", "not watched"]
-
-
-def test_reads_the_bucket_of_the_oldest_supported_release(stack: WatchedStack) -> None:
-    stack.objects = load_objects("0.6.0", "cdkd")
-    statuses = list_rows("--all")
-    assert (statuses.count("open"), statuses.count("accepted")) == (3, 2)
 
 
 def test_destroyed_stack_is_counted_and_listed_on_request(stack: WatchedStack) -> None:

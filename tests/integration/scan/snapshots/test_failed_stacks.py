@@ -273,15 +273,3 @@ def test_nested_stack_shares_the_notice_and_stays_watched(
     account.set_timeout(60)
     (alert,) = run_scanner()
     assert (alert["kind"], "--revert" in json.dumps(alert)) == ("drift", False)
-
-
-def test_stored_notice_has_a_kind_that_older_releases_know(account: Account, run_scanner: Scanner) -> None:
-    fail(account.deploy_queue(), "DELETE_FAILED", Jobs="DELETE_FAILED")
-    run_scanner()
-    s3 = account.client("s3")
-    kinds: set[tuple[str, str]] = set()
-    for item in s3.list_objects_v2(Bucket="reports")["Contents"]:
-        if item["Key"].endswith(".json"):
-            stored = json.load(s3.get_object(Bucket="reports", Key=item["Key"])["Body"])
-            kinds |= {(notice["kind"], notice["subkind"]) for notice in stored.get("notices", ())}
-    assert kinds == {("coverageLost", "stackFailed")}

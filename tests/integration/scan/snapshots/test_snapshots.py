@@ -47,12 +47,12 @@ def test_detects_edited_function_code(harness: ScannerHarness, shop: ShopStack) 
     shop.edit_code("2")
     report = shop.scan()
     (was, now) = get_changes(report)["Worker.CodeSha256"]
-    assert was == before["deployment"]["observed"]["CodeSha256"] != now
+    assert was == before["deployment"]["undeclaredValues"]["CodeSha256"] != now
     assert report["exitStatus"] == 1
     (finding,) = report["findings"]
     assert (finding["source"], finding["since"], finding["severity"]["level"]) == (
         "snapshot",
-        before["capturedAt"],
+        before["firstReadAt"],
         "high",
     )
     (alert,) = harness.alerts()
@@ -159,7 +159,7 @@ def test_new_read_format_renews_values_but_keeps_reported_changes(
     shop.scan()
     snapshot = shop.load_snapshot()
     snapshot["resources"]["Worker"]["deployment"]["readFormats"]["*"] = 99
-    snapshot["resources"]["Worker"]["deployment"]["observed"]["Timeout"] = "read otherwise"
+    snapshot["resources"]["Worker"]["deployment"]["undeclaredValues"]["Timeout"] = "read otherwise"
     harness.s3.put_object(
         Bucket="reports", Key=SNAPSHOT_KEY, Body=StackSnapshot.model_validate(snapshot).to_json_bytes()
     )
@@ -230,7 +230,7 @@ class TestUnavailableData:
         assert shop.scan()["exitStatus"] == 2
         assert shop.load_snapshot()["resources"]["Worker"] == snapshot
 
-    @pytest.mark.parametrize("body", [b"", b"{", b"[]", b'{"schemaVersion": 1}', b"\xff"])
+    @pytest.mark.parametrize("body", [b"", b"{", b"[]", b'{"schemaVersion": 2}', b"\xff"])
     def test_malformed_snapshot_is_recreated(
         self, harness: ScannerHarness, shop: ShopStack, body: bytes
     ) -> None:
@@ -270,9 +270,9 @@ class TestSecrets:
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
-        assert shop.load_snapshot()["resources"]["Worker"]["deployment"]["observed"]["Handler"].startswith(
-            "sealed:"
-        )
+        assert shop.load_snapshot()["resources"]["Worker"]["deployment"]["undeclaredValues"][
+            "Handler"
+        ].startswith("sealed:")
         assert shop.scan()["exitStatus"] == 0
         planted(f"b{CANARY}")
         assert get_changes(shop.scan()) == {"Worker.Handler": ("***", "***")}
@@ -283,7 +283,9 @@ class TestSecrets:
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
-        assert shop.load_snapshot()["resources"]["Worker"]["deployment"]["observed"]["Handler"] == "***"
+        assert (
+            shop.load_snapshot()["resources"]["Worker"]["deployment"]["undeclaredValues"]["Handler"] == "***"
+        )
         planted(f"b{CANARY}")
         assert get_changes(shop.scan()) == {}
         assert "battery" not in self.collect_outputs(harness)
@@ -312,7 +314,9 @@ class TestSecrets:
         digests = []
         for _ in range(2):
             shop.scan()
-            digests.append(shop.load_snapshot()["resources"]["Worker"]["deployment"]["observed"]["Handler"])
+            digests.append(
+                shop.load_snapshot()["resources"]["Worker"]["deployment"]["undeclaredValues"]["Handler"]
+            )
             for key in (SNAPSHOT_KEY, f"{SNAPSHOT_KEY}.backup"):
                 harness.s3.delete_object(Bucket="reports", Key=key)
         assert digests[0] != digests[1]

@@ -178,4 +178,4 @@ def test_capture_of_a_failed_stack_lasts_only_until_its_next_deploy(account: Acc
     account.deploy_queue()
     account.scan()
     stored = account.read_bucket("reports")
-    assert ('"lastDeployed":{' in stored, '"observed"' in stored) == (False, True)
+    assert ('"lastDeployed":{' in stored, '"undeclaredValues"' in stored) == (False, True)

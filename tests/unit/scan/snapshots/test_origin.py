@@ -9,7 +9,6 @@ import pytest
 
 from driftwarden.core.model import Provenance
 from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, OriginKind, find_origin
-from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record
 
@@ -176,9 +175,7 @@ class TestExplanations:
         assert counts == [1, 0]
 
 
-class TestUpgrades:
-    """Release 0.6.0 stored a revision with each hidden value, and none in the stamp."""
-
+class TestHiddenValue:
     REFERENCE = "{{resolve:secretsmanager:key}}"
 
     @pytest.fixture
@@ -186,12 +183,6 @@ class TestUpgrades:
         declared = {"Environment": {"Variables": {"KEY": self.REFERENCE}}}
         function = WatchedResource("cdkd", make_record("Lambda::Function", declared), declared)
         assert function.scan({"Environment": {"Variables": {"KEY": "planted-one"}}}) == []
-        assert function.snapshot
-        stored = function.snapshot.model_dump(by_alias=True)
-        del stored["deployment"]["declaredFields"]
-        (entry,) = stored["unresolved"].values()
-        entry["revision"] = stored["deployment"].pop("revision")
-        function.snapshot = ResourceSnapshot.model_validate(stored)
         return function
 
     @pytest.mark.parametrize("is_scanned", [True, False])

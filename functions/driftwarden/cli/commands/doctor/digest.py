@@ -17,10 +17,8 @@ from driftwarden.reports.storage.s3 import ReportBucket
 
 def check_digest(deployment: Deployment) -> Iterator[Check]:
     """Check that the digest has a schedule, and that its last run was recent and delivered everything."""
-    function = deployment.main.outputs.get(DIGEST_OUTPUT)
-    if not function:
-        yield Check("warn", "digest", "This deployment has no daily digest.", "Upgrade the deployment.")
-    elif function not in list_scheduled_arns(deployment):
+    function = deployment.get_output(DIGEST_OUTPUT)
+    if function not in list_scheduled_arns(deployment):
         fix = "Enable or restore it in EventBridge Scheduler."
         yield Check("fail", "digest", "No enabled schedule starts the daily digest.", fix)
     else:

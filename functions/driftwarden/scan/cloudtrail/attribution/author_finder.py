@@ -11,7 +11,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from functools import cached_property
-from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from driftwarden.core.findings import Finding
@@ -98,10 +97,6 @@ class AuthorFinder:
                 seen_at = tracked.timeline.last_seen  # Its `since` stays when the hidden value changes.
             query = _describe(finding, tracked.attribution.edited_after, seen_at)
             return self._look_up(subject, query, self._list_callers(subject, query), seen_at)
-        if author.query:
-            # An earlier release described the value in less detail.
-            query = _describe(finding, author.query.after, author.query.seen_at)
-            author = replace(author, query=replace(query, skipped_after=author.query.skipped_after))
         return self.refresh(finding.logical_id, finding.path, author, self.now)
 
     def find_new(self, logical_id: str, path: Path, value: Any) -> Author:
@@ -320,8 +315,7 @@ def _list_unlogged_writes(
     """Return the writes of the `known` writers that no record can rate again."""
     effects = {certainty: effect for effect, certainty in CERTAINTY_BY_EFFECT.items()}
     writes = []
-    # A writer that 0.6.0 stored has no key, so it could not be told from its own record.
-    for writer in filter(attrgetter("key"), known):
+    for writer in known:
         if writer.is_earlier:
             writes.append(PropertyWrite(writer.time, writer, Effect.INDIRECT))
         elif not any(_is_record_of(writer, record) for record in records):

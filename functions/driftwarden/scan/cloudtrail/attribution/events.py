@@ -51,8 +51,7 @@ class WriteEvent:
     Attributes:
         identity: The one key of who made the request: a role or user with its account. A person's session
             also has its name. For example, `111122223333:role/Release`, `111122223333:role/Admin/alice`,
-            `111122223333:user/bob`, `111122223333:root` or `service/fms.amazonaws.com`. Empty in a scan
-            request that 0.6.0 queued.
+            `111122223333:user/bob`, `111122223333:root` or `service/fms.amazonaws.com`.
         account: The caller's account, if known.
         person: The most specific name in the record.
         role: The name of the caller's role, for display.

@@ -82,7 +82,7 @@ class PendingDeploy:
                 edits.append(item)
 
         suppression = Suppression(
-            kind=SuppressionKind.OTHER_STACK,
+            kind=SuppressionKind.PENDING,
             reason="value that AWS is still changing after a deploy in express mode",
             recheck_at=shift_timestamp(now, EVENT_HISTORY_LAG),
         )

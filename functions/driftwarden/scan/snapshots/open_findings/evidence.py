@@ -92,8 +92,7 @@ class EvidenceBuilder:
             seen = known.get(format_path(item.path))
             if seen is None or seen.lacks_details:
                 return False
-            # Release 0.6.0 stored no hash of the listing.
-            return seen.listed in ("", hash_redacted(addition.listed, self.scanner))
+            return seen.listed == hash_redacted(addition.listed, self.scanner)
 
         return replace(result, differences=tuple(item for item in result.differences if not is_known(item)))
 
@@ -225,11 +224,10 @@ class EvidenceBuilder:
         """Return the finding of the same edit, if one reports a list and the other an element of it.
 
         That happens when a key becomes a secret or stops being one. Such a list is reported as a whole.
-        Release 0.6.0 also reported all layers of a function as one finding.
         """
         if item.parent is None or format_path(item.parent.path) not in unclaimed:
             return self._find_element_finding(result, item, unclaimed)
-        whole = unclaimed[format_path(item.parent.path)]
+        whole = unclaimed.pop(format_path(item.parent.path))
         if check_live_value(result, whole, self.hasher).is_known_unchanged:
             return whole
         return None

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import (
@@ -56,14 +57,15 @@ class SnapshotObjects:
         self.loaded = self._primary or backup
         self._has_backup = backup is not None
 
-    def preserve(self, key: str) -> str:
-        """Copy one of the `invalid` objects, and return a message for the report. Raises PublishError."""
-        notice = preserve_invalid(self._bucket, key, self.invalid[key], build_corrupt_prefix(self.stack))
+    def preserve(self, key: str) -> Notice:
+        """Copy one of the `invalid` objects, and return a notice for the report. Raises PublishError."""
+        error = self.invalid[key]
+        notice = preserve_invalid(self._bucket, key, error, build_corrupt_prefix(self.stack))
+        if self._primary or error.condition == "outdated":
+            return notice
         if self.loaded is None:
-            return f"{notice.message} A new snapshot records the undeclared values as they are now."
-        if self._primary:
-            return notice.message
-        return f"{notice.message} Its backup is used."
+            return notice.append("A new snapshot records the undeclared values as they are now.")
+        return notice.append("Its backup is used.")
 
     def save(self, snapshot: StackSnapshot) -> None:
         """Write both objects, unless they are up to date. Raises PublishError."""

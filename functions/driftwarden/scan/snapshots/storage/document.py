@@ -2,7 +2,6 @@
 
 import hashlib
 import json
-from collections.abc import Iterator
 from datetime import date
 from typing import Annotated, Any, Final, Literal, Self, TypeAlias
 
@@ -31,7 +30,7 @@ class DeployStamp(LenientModel):
     Attributes:
         state_etag: Changes with each deploy of the stack.
         identity: Hash of the physical id and the create-only properties. It changes on replacement.
-        revision: Changes when a deploy updates the resource. Empty if release 0.6.0 stored the stamp.
+        revision: Changes when a deploy updates the resource.
         deployed_at: When CloudFormation last updated the resource. Empty for cdkd.
         declarations: Hash of each declared top-level property.
     """
@@ -69,11 +68,11 @@ class DeploymentSnapshot(DeployStamp):
 
     parts: dict[str, str] = Field(default={})
     declared_fields: dict[str, int] = Field(default={})
-    undeclared_values: Annotated[dict[str, Any] | None, Field(alias="observed")]
-    read_by: Annotated[str, Field(alias="capturedBy")] = ""
+    undeclared_values: dict[str, Any] | None
+    read_by: str = ""
     schema_date: date = date.min
     read_formats: dict[str, int] = Field(default={})
-    baseline_names: Annotated[tuple[str, ...], Field(alias="capturedNames")] = ()
+    baseline_names: tuple[str, ...] = ()
     absorbed_paths: tuple[StoredPath, ...] = ()
     ended_acceptances: tuple[str, ...] = ()
 
@@ -87,7 +86,7 @@ class OpenFinding(LenientModel):
     """
 
     path: StoredPath
-    hashes: Annotated[tuple[str, ...], Field(alias="digests")]
+    hashes: tuple[str, ...]
     expected: Any = None
 
 
@@ -125,8 +124,6 @@ class UnresolvedSnapshot(LenientModel):
         expected: Hash of the value that was adopted, at the time `since`.
         last_seen: Hash of the value in the last scan.
         declaration: Hash of the template at that path, when the expected value was last live.
-        deployed_at: Always empty. The command of release 0.6.0 rejects an entry without this field.
-        revision: Only release 0.6.0 set it. `complete_stamp` copies it to the `DeployStamp`.
         follows_update: A deploy has updated the resource since the value was last read.
         is_unverified: A deploy since the expected value was last live may have replaced it.
         read_format: The sum of the format numbers that applied to the property in the last scan.
@@ -136,8 +133,6 @@ class UnresolvedSnapshot(LenientModel):
     last_seen: str
     since: str
     declaration: str
-    deployed_at: str = ""
-    revision: str = ""
     follows_update: bool = False
     is_unverified: bool = False
     read_format: int = 0
@@ -193,7 +188,6 @@ class ResourceSnapshot(LenientModel):
 
     Attributes:
         first_read_at: When the resource was first read (ISO 8601, UTC).
-        values: Always empty. The command of release 0.6.0 rejects a snapshot without this field.
         unresolved: The hashes of hidden values (see `hidden/changes.py`), by the hash of their path.
         foreign_policies: The hashes of other stacks' policies (see `hidden/policies.py`), keyed the same way.
         stack_tags: The (property, key) of each stack tag that the resource has had.
@@ -209,8 +203,7 @@ class ResourceSnapshot(LenientModel):
         botocore_version: The version that last read a watched field whose value is an object.
     """
 
-    first_read_at: Annotated[str, Field(alias="capturedAt", pattern=r"^\d{4}-[\d:TZ-]+$")]
-    values: dict[str, Any]
+    first_read_at: Annotated[str, Field(pattern=r"^\d{4}-[\d:TZ-]+$")]
     deployment: DeploymentSnapshot | None = None
     side_effects: SideEffects | None = None
     code: CodeCheck | None = None
@@ -235,7 +228,7 @@ class StackSnapshot(VersionedModel):
     hashes of the values that were seen at secret paths, the most recent first.
     """
 
-    schema_version: Literal[1] = 1
+    schema_version: Literal[2] = 2
     id: str = ""
     stack: str
     region: str
@@ -254,19 +247,9 @@ class StackSnapshot(VersionedModel):
         snapshot = super().parse(body)
         content = json.loads(body)
         checksum = content.pop("checksum", None)
-        if not any(checksum == _compute_checksum(form) for form in snapshot._iter_checked_forms(content)):
+        if checksum != _compute_checksum(content):
             raise InvalidObjectError(body)
         return snapshot
-
-    def _iter_checked_forms(self, content: dict[str, Any]) -> Iterator[dict[str, Any]]:
-        """Yield the content, and then without unknown fields: at any depth, and only at the top level.
-
-        An added field is no damage, even if its writer did not update the checksum.
-        """
-        yield content
-        known = self.to_dict()
-        yield known
-        yield {name: value for name, value in content.items() if name in known}
 
 
 def parse_snapshot(body: bytes | None) -> StackSnapshot | None:

@@ -11,7 +11,7 @@ from dataclasses import replace
 from driftwarden.compare.declared.stack_tags import add_stack_tags, list_live_stack_tags
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.code_check import CodeCheck
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, StateOrigin
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.scan.resource.code import CODE_HASH
@@ -23,24 +23,10 @@ from driftwarden.scan.snapshots.storage.document import (
     RecordedOrigin,
     ResourceSnapshot,
 )
-from driftwarden.scan.snapshots.values.deployments import build_stamp, merge_values, select_paths
-from driftwarden.scan.snapshots.values.template_change import count_declared_fields
+from driftwarden.scan.snapshots.values.deployments import merge_values, select_paths
 from driftwarden.scan.snapshots.values.undeclared_values import is_outside_capture
 from driftwarden.secrets.output.declaration_hashes import hash_value
 from driftwarden.secrets.text.references import MASK
-
-
-def complete_stamp(
-    snapshot: ResourceSnapshot, deployment: DeploymentSnapshot, record: ResourceState, origin: StateOrigin
-) -> DeploymentSnapshot:
-    """Add the fields that release 0.6.0 did not store. It kept the revision with each hidden value."""
-    if deployment.revision:
-        return deployment
-    stored = (entry.revision for entry in snapshot.unresolved.values())
-    revision = next(filter(None, stored), "") or build_stamp(record, origin).revision
-    return deployment.model_copy(
-        update={"revision": revision, "declared_fields": count_declared_fields(record)}
-    )
 
 
 def follow_deploy(

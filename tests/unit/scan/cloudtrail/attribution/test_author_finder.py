@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.model import ResourceState, SourceKind, StackRef
-from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState, Writer
+from driftwarden.findings.model.edits import Author, AuthorState, Writer
 from driftwarden.findings.model.parts import Attribution
 from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
@@ -313,16 +313,6 @@ def test_writer_of_a_replaced_value_does_not_count_against_the_next_one() -> Non
     author = FakeCloudTrail(RELEASE).look_up(since=SINCE)
     finder = continue_from(FakeCloudTrail(RELEASE, set_timeout(120, "Other", "12:10")), author, live_hash="0")
     assert finder.find(TIMEOUT).confirmed_role == "Other"
-
-
-def test_pending_author_of_an_earlier_release_is_confirmed() -> None:
-    stored = Author(
-        state=AuthorState.PENDING,
-        identities=(Writer(person="role Release", role="Release", is_tool=True),),
-        query=AuthorQuery(after=SINCE, seen_at=NOW),
-    )
-    author = continue_from(FakeCloudTrail(RELEASE), stored).find(TIMEOUT)
-    assert (author.confirmed_role, author.writers[0].certainty) == ("Release", "exact")
 
 
 def test_resource_that_left_the_stack_keeps_its_writers() -> None:

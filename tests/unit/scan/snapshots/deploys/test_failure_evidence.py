@@ -235,7 +235,7 @@ class TestDeletions:
 
 
 def create_filter(scan: Scan, earlier: FailureSnapshot | None = None, **fields: Any) -> FailureFilter:
-    stored = ResourceSnapshot(first_read_at=NOW, values={}, failure=earlier, **fields)
+    stored = ResourceSnapshot(first_read_at=NOW, failure=earlier, **fields)
     return FailureFilter(
         scanner=scan.scanner, result=scan.result, rater=scan.rater, stored=stored, hasher=scan.hasher
     )

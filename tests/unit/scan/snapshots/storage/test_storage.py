@@ -85,7 +85,7 @@ class TestObjects:
             invalid,
         )
         for key in invalid:
-            message = objects.preserve(key)
+            message = objects.preserve(key).message
             assert message.endswith(ending)
             assert ("backup is used" in message) is (loaded is OLDER)
 
@@ -301,7 +301,7 @@ class TestReader:
         assert ([item.live for item in result.differences], warning, open_events.called) == ([2], "", True)
 
     @pytest.mark.parametrize(
-        ("primary", "text"), [(None, "does not exist"), (b"x", "is malformed"), (WITH_SECRET, "kms:Decrypt")]
+        ("primary", "text"), [(None, "does not exist"), (b"x", "is corrupt"), (WITH_SECRET, "kms:Decrypt")]
     )
     def test_warning_names_what_is_unavailable(self, primary: Any, text: str) -> None:
         assert text in self.read(fill_bucket(primary))[1]

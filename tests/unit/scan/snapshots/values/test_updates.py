@@ -32,7 +32,6 @@ from driftwarden.scan.snapshots.values.redeclared import (
     restore_open_elements,
 )
 from driftwarden.scan.snapshots.values.updates import (
-    complete_stamp,
     follow_deploy,
     follow_stack_tags,
     forget_values,
@@ -56,7 +55,7 @@ def describe(observed: Any = None, **fields: Any) -> DeploymentSnapshot:
 
 
 def wrap(deployment: DeploymentSnapshot | None = None, **fields: Any) -> ResourceSnapshot:
-    return ResourceSnapshot(first_read_at=NOW, values={}, deployment=deployment, **fields)
+    return ResourceSnapshot(first_read_at=NOW, deployment=deployment, **fields)
 
 
 def get_undeclared_values(snapshot: ResourceSnapshot) -> Any:
@@ -93,12 +92,6 @@ class TestStamps:
     def test_snapshot_stays_with_one_of_two_equal_resources(self) -> None:
         scan = Scan({}, {}, siblings=[build_record({}, name="Twin", physical_id="it")])
         assert list(follow_resources({"It": scan.build_snapshot()}, scan.scanner.state)) == ["It"]
-
-    @pytest.mark.parametrize("revision", ["", "stored"])
-    def test_only_a_missing_revision_is_added(self, revision: str) -> None:
-        record = build_record({})
-        stamp = complete_stamp(wrap(), describe(revision=revision), record, ORIGIN)
-        assert stamp.revision == (revision or build_stamp(record, ORIGIN).revision)
 
     @pytest.mark.parametrize(
         ("provisioned_by", "captured"), [("sdk", {"Map": {}}), ("cc-api", {"Map": {"a": 1}})]
