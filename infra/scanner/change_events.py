@@ -138,13 +138,9 @@ class ChangeEventPipeline(Construct):
             # Six times the function's timeout (Lambda Developer Guide, "Using Lambda with Amazon SQS").
             visibility_timeout=cdk.Duration.minutes(6 * TIMEOUT_MINUTES),
             dead_letter_queue=sqs.DeadLetterQueue(
-                queue=self._dead_letter_queue, max_receive_count=_MAX_RECEIVE_COUNT
+                queue=self._shared.dead_letter_queue, max_receive_count=_MAX_RECEIVE_COUNT
             ),
         )
-
-    @property
-    def _dead_letter_queue(self) -> sqs.IQueue:
-        return self._shared.dead_letter_queue
 
     def _create_target(self) -> targets.SqsQueue:
         self._shared.key.add_to_resource_policy(
@@ -156,10 +152,11 @@ class ChangeEventPipeline(Construct):
                 conditions={"StringEquals": {"aws:SourceAccount": cdk.Aws.ACCOUNT_ID}},
             )
         )
-        # Imported queues stop the CDK from adding grants that are wider than those of `_create_rule`.
+        # An imported queue stops the CDK from adding a grant that is wider than that of `_create_rule`.
+        # There is no dead-letter queue. The rule exists before the queue's policy, which names it, so the
+        # installation's own events would set off that queue's alarm. A scheduled scan covers a lost event.
         return targets.SqsQueue(
             sqs.Queue.from_queue_arn(self, "Target", self.queue.queue_arn),
-            dead_letter_queue=sqs.Queue.from_queue_arn(self, "Failures", self._dead_letter_queue.queue_arn),
             max_event_age=cdk.Duration.hours(1),
             retry_attempts=10,
         )
@@ -175,8 +172,7 @@ class ChangeEventPipeline(Construct):
             targets=[self._target],
         )
         override_logical_id(rule, logical_id)
-        for queue in (self.queue, self._dead_letter_queue):
-            queue.add_to_resource_policy(_allow_rule_delivery(queue, rule))
+        self.queue.add_to_resource_policy(_allow_rule_delivery(self.queue, rule))
 
     def _create_watcher(self) -> HandlerFunction:
         watcher = HandlerFunction(

@@ -50,12 +50,15 @@ def test_pattern_fits_eventbridge_quota(example: SynthesizedApp) -> None:
     assert len(json.dumps(rule["EventPattern"])) <= MAX_PATTERN_CHARS
 
 
-def test_failed_events_go_to_dead_letter_queue(example: SynthesizedApp) -> None:
-    (rule,) = find_rules(example)
-    failures = rule["Targets"][0]["DeadLetterConfig"]["Arn"]
+def test_events_that_the_watcher_fails_on_go_to_dead_letter_queue(example: SynthesizedApp) -> None:
     queue = find_by_prefix(example.find_resources("AWS::SQS::Queue"), "Changes")
-    assert failures["Fn::GetAtt"][0].startswith("Failures")
-    assert queue["RedrivePolicy"]["deadLetterTargetArn"] == failures
+    assert queue["RedrivePolicy"]["deadLetterTargetArn"]["Fn::GetAtt"][0].startswith("Failures")
+
+
+def test_rule_that_starts_before_its_queue_policy_has_no_dead_letter_queue(example: SynthesizedApp) -> None:
+    """EventBridge does not retry a denied delivery (its User Guide, "Using dead-letter queues")."""
+    (rule,) = find_rules(example)
+    assert "DeadLetterConfig" not in rule["Targets"][0]
 
 
 def test_queue_visibility_timeout_and_encryption(example: SynthesizedApp) -> None:
@@ -65,16 +68,13 @@ def test_queue_visibility_timeout_and_encryption(example: SynthesizedApp) -> Non
     assert queue["KmsMasterKeyId"]["Fn::GetAtt"][0].startswith("EncryptionKey")
 
 
-def test_only_own_rules_can_send_to_queues(example: SynthesizedApp) -> None:
-    for prefix in ("ChangesQueue", "Failures"):
-        policy = find_by_prefix(example.find_resources("AWS::SQS::QueuePolicy"), prefix)["PolicyDocument"][
-            "Statement"
-        ]
-        (allowed,) = (s for s in policy if s["Effect"] == "Allow")
-        assert allowed["Principal"] == {"Service": "events.amazonaws.com"}
-        assert allowed["Action"] == "sqs:SendMessage"
-        (source,) = allowed["Condition"]["ArnEquals"].values()
-        assert source["Fn::GetAtt"][0].startswith("ChangesRule")
+def test_only_own_rules_can_send_to_the_queue(example: SynthesizedApp) -> None:
+    policy = find_by_prefix(example.find_resources("AWS::SQS::QueuePolicy"), "ChangesQueue")
+    (allowed,) = (s for s in policy["PolicyDocument"]["Statement"] if s["Effect"] == "Allow")
+    assert allowed["Principal"] == {"Service": "events.amazonaws.com"}
+    assert allowed["Action"] == "sqs:SendMessage"
+    (source,) = allowed["Condition"]["ArnEquals"].values()
+    assert source["Fn::GetAtt"][0].startswith("ChangesRule")
 
 
 def test_eventbridge_key_use_is_limited_to_account(example: SynthesizedApp) -> None:
