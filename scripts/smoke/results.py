@@ -38,6 +38,8 @@ ASSUMPTIONS: Final = {
     "S3 accepts the overlapping lifecycle rules.": ("lifecycle",),
     "An edit causes an alert, and is reverted after its approval.": ("alert", "revert"),
     "A role's code upload gets a confirmed author.": ("author",),
+    "The deployed scanner finds in the sample what an administrator finds.": ("same scan",),
+    "No alarm goes off by accident.": ("other alarms",),
 }
 """The names of the checks of each assumption."""
 

@@ -30,7 +30,7 @@ from scripts.smoke import samples
 from scripts.smoke.checks import deployment as deployment_checks
 from scripts.smoke.checks import events, messages, reverts, workflows
 from scripts.smoke.names import RunNames
-from scripts.smoke.recording import record_scan
+from scripts.smoke.recording import record_scan, scan_stack
 from scripts.smoke.report import list_logged_errors
 from scripts.smoke.restrictions import restrict_template
 from scripts.smoke.results import Result, Verdict
@@ -51,6 +51,7 @@ _UNBREAKABLE_ON_EMULATOR: Final = {
     "maps": "The emulator ignores the role of a map.",
     "log": "The emulator ignores the key of a log group.",
     "alarm": "The emulator ignores the key of a topic.",
+    "other alarms": "The emulator publishes few of the alarms' metrics.",
     "lifecycle": "The emulator accepts any lifecycle rules.",
     "Cloud Control": "The emulator runs no Cloud Control handler.",
 }
@@ -87,8 +88,10 @@ class SmokeRun:
         self._record(self._install, self.names.deployment)
         self._check_edits()
         self._check("author", self._check_author)
-        self._check("alarm", self._check_alarm)
         self._check("schedule", self._check_schedule)
+        # Late, so that a fault has had time to show, but before the test sets off an alarm itself.
+        self._check("other alarms", lambda: deployment_checks.check_no_alarm(self.clients, self._alarms))
+        self._check("alarm", self._check_alarm)
         self.logged_errors += list_logged_errors(self.clients, self.names)
         # Last, because the handlers log errors about the empty event.
         self._check("start", lambda: deployment_checks.check_functions_start(self.clients, self._functions))
@@ -184,9 +187,15 @@ class SmokeRun:
         self._check("IAM edit", lambda: events.check_event_history(self.clients, self._edit_role(), seconds))
         self._check("alert", check_alert)
         self._record(self._create_sample, self.names.sample)
+        self._check("same scan", self._check_same_scan)
         self._check("revert", check_queue)
         self._check("Cloud Control", check_filter)
         self._check("identities", check_identities)
+
+    def _check_same_scan(self) -> Result:
+        self._find_edits()
+        report = self._scan(self.names.sample)
+        return deployment_checks.check_same_scan(report, scan_stack(self.clients, self.names.sample))
 
     def _check_author(self) -> Result:
         code_hash = self._upload_code()
@@ -331,6 +340,10 @@ class SmokeRun:
     @property
     def _functions(self) -> list[str]:
         return self._install().list_resources()["AWS::Lambda::Function"]
+
+    @property
+    def _alarms(self) -> list[str]:
+        return self._install().list_resources()["AWS::CloudWatch::Alarm"]
 
     def _open_stack(self, name: str) -> Stack:
         return Stack(self.clients, name, self.progress.print_detail)

@@ -128,7 +128,7 @@ def test_complete_run_follows_an_edit_and_leaves_only_a_report(
     assert "no evidence about AWS" in result.output
 
     # The emulator drops a topic's key, and keeps neither event history nor ResourceProperties.
-    rows, expected = result.rows, {5: "fails", 6: "fails", 9: "fails", 11: "holds", 12: "fails"}
+    rows, expected = result.rows, {5: "fails", 6: "fails", 9: "fails", 11: "holds", 12: "fails", 13: "holds"}
     assert {n: row.partition(":")[0] for n, row in rows.items()} == dict.fromkeys(
         rows, "not checked"
     ) | expected
@@ -139,6 +139,7 @@ def test_complete_run_follows_an_edit_and_leaves_only_a_report(
     assert "ended as reverted. Its value is ERROR." in rows[7]
     assert "S3 accepted" in rows[10]
     assert "no write of this value" in rows[12]
+    assert "alarms is in the state ALARM" in rows[14]
 
     table = (emulator.folder / RESULT).read_text()
     assert "11  HOLDS" in table

@@ -22,6 +22,7 @@ from botocore.credentials import AssumeRoleProvider
 from botocore.stub import Stubber
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.findings import Source
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import ResourceState
 from infra.fleet.definition import FleetMachineProps, build_fleet_definition
@@ -220,6 +221,43 @@ def test_denied_read_of_the_own_stack_fails(resource: dict[str, Any], verdict: V
         summary=SimpleNamespace(checked=1, resources=1),
     )
     assert deployment.check_own_scan(report).verdict is verdict
+
+
+@pytest.mark.parametrize(
+    ("source", "gaps", "expected", "verdict"),
+    [
+        (Source.TEMPLATE, [], ["Tags.purpose"], Verdict.HOLDS),
+        (Source.TEMPLATE, [], [], Verdict.FAILS),
+        (Source.TEMPLATE, [], ["Tags.purpose", "Timeout"], Verdict.FAILS),
+        (Source.SNAPSHOT, [], [], Verdict.HOLDS),
+        (Source.SNAPSHOT, [SimpleNamespace(fixable=True, reason="denied")], [], Verdict.FAILS),
+        (Source.TEMPLATE, [], None, Verdict.NOT_CHECKED),
+    ],
+)
+def test_deployed_scan_must_equal_the_callers(
+    source: Source, gaps: list[Any], expected: list[str] | None, verdict: Verdict
+) -> None:
+    finding = SimpleNamespace(
+        logical_id="Function", path=("Tags", "purpose"), suppression=None, source=source
+    )
+    resource = SimpleNamespace(logical_id="Function", cause=None, gaps=gaps)
+    report: Any = SimpleNamespace(error=None, findings=[finding], resources=[resource])
+    assert deployment.check_same_scan(report, {"Function": expected}).verdict is verdict
+
+
+@pytest.mark.parametrize(
+    ("states", "verdict"),
+    [
+        (["OK", "INSUFFICIENT_DATA"], Verdict.HOLDS),
+        (["OK", "ALARM"], Verdict.FAILS),
+        (["OK"], Verdict.NOT_CHECKED),
+    ],
+)
+def test_no_alarm_may_go_off_by_accident(clients: Clients, states: list[str], verdict: Verdict) -> None:
+    alarms = [{"AlarmName": state, "StateValue": state} for state in states]
+    with Stubber(clients.retrying_client("cloudwatch")) as stubber:
+        stubber.add_response("describe_alarms", {"MetricAlarms": alarms})
+        assert deployment.check_no_alarm(clients, ["first", "second"]).verdict is verdict
 
 
 @pytest.mark.parametrize(("author", "verdict"), [("", Verdict.HOLDS), ("someone else", Verdict.FAILS)])

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.findings import Source
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.reports.document import ScanReport
 from driftwarden.state.cloudformation.api import Item
@@ -97,10 +98,7 @@ def check_own_scan(report: ScanReport) -> Result:
         for finding in report.findings
         if not finding.suppression
     ]
-    for resource in report.resources:
-        if resource.cause:
-            problems.append(f"{resource.logical_id}: {resource.reason}")
-        problems.extend(f"{resource.logical_id}: {gap.reason}" for gap in resource.gaps if gap.fixable)
+    problems += _describe_failed_reads(report)
 
     summary = f"{report.summary.checked} of {report.summary.resources} resources were fully compared."
     if problems or report.exit_status:
@@ -108,3 +106,49 @@ def check_own_scan(report: ScanReport) -> Result:
     if not report.summary.checked:
         return Result(Verdict.NOT_CHECKED, summary)
     return Result(Verdict.HOLDS, summary)
+
+
+def check_same_scan(report: ScanReport, expected: Mapping[str, Sequence[str] | None]) -> Result:
+    """Compare the deployed scanner's report with a scan of the same stack by the caller.
+
+    Args:
+        report: The report of a full scan.
+        expected: The caller's results, as `scan_stack` returns them.
+    """
+    if report.error:
+        return Result(Verdict.FAILS, f"The scan failed: {report.error.message}")
+    if unread := [name for name, paths in expected.items() if paths is None]:
+        return Result(Verdict.NOT_CHECKED, f"The caller could not read {', '.join(unread)}.")
+
+    found = {
+        (finding.logical_id, format_path(finding.path))
+        for finding in report.findings
+        # The caller's scan has no snapshot to compare with.
+        if not finding.suppression and finding.source is not Source.SNAPSHOT
+    }
+    wanted = {(name, path) for name, paths in expected.items() for path in paths or ()}
+    problems = [f"Only the scanner found {name} {path}." for name, path in sorted(found - wanted)]
+    problems += [f"Only the caller found {name} {path}." for name, path in sorted(wanted - found)]
+    problems += _describe_failed_reads(report)
+    if problems:
+        return Result(Verdict.FAILS, " ".join(problems))
+    return Result(Verdict.HOLDS, f"Both found {len(found)} differences in {len(expected)} resources.")
+
+
+def _describe_failed_reads(report: ScanReport) -> Iterator[str]:
+    for resource in report.resources:
+        if resource.cause:
+            yield f"{resource.logical_id}: {resource.reason}"
+        yield from (f"{resource.logical_id}: {gap.reason}" for gap in resource.gaps if gap.fixable)
+
+
+def check_no_alarm(clients: Clients, names: Sequence[str]) -> Result:
+    """Check that none of the deployment's alarms, of which there are under 100, is in the state ALARM."""
+    pages = clients.get_paginator("cloudwatch", "describe_alarms").paginate(AlarmNames=names)
+    alarms = list(pages.search("MetricAlarms[]"))
+    if raised := [alarm for alarm in alarms if alarm["StateValue"] == "ALARM"]:
+        reasons = (f"{alarm['AlarmName']}: {alarm.get('StateReason', '')}" for alarm in raised)
+        return Result(Verdict.FAILS, " ".join(reasons))
+    if len(alarms) < len(names):
+        return Result(Verdict.NOT_CHECKED, f"CloudWatch has only {len(alarms)} of {len(names)} alarms.")
+    return Result(Verdict.HOLDS, f"None of {len(alarms)} alarms is in the state ALARM.")

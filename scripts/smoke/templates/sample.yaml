@@ -29,6 +29,9 @@ Resources:
       Handler: index.handler
       Code:
         ZipFile: "def handler(event, context): return 1"
+      # GetFunction returns tags only to a caller with lambda:ListTags.
+      Tags:
+        - {Key: purpose, Value: smoke-test}
   Log:
     Type: AWS::Logs::LogGroup
     Properties:
