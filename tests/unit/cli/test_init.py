@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 from typing import Any
 
@@ -47,7 +48,11 @@ def test_lists_secrets_and_keys_including_those_of_nested_stacks(run: CliRunner)
 
 @pytest.mark.parametrize(
     ("flags", "expected"),
-    [((), {}), (("--source", "cdkd", "--stack-region", REGION), {"source": "cdkd", "regions": [REGION]})],
+    [
+        ((), {"regions": [REGION]}),
+        (("--state-bucket", BUCKET), {"source": "cdkd"}),
+        (("--source", "cdkd", "--stack-region", REGION), {"source": "cdkd", "regions": [REGION]}),
+    ],
 )
 def test_writes_one_fleet_unless_stacks_are_named(
     run: CliRunner, flags: tuple[str, ...], expected: dict[str, Any]
@@ -61,6 +66,18 @@ def test_writes_one_fleet_unless_stacks_are_named(
         "defaults": {},
         "fleets": [{"name": "all", "secrets": [secret], **expected}],
     }
+
+
+def test_fleet_gets_the_secrets_of_every_region_that_it_watches(run: CliRunner) -> None:
+    other = "eu-west-1"
+    secret = boto3.client("secretsmanager", other).create_secret(Name="db", SecretString=SECRET)["ARN"]
+    topic = {"Type": "AWS::SNS::Topic", "Properties": {"DisplayName": "{{resolve:secretsmanager:db}}"}}
+    template = json.dumps({"Resources": {"Topic": topic}})
+    boto3.client("cloudformation", other).create_stack(StackName="Billing", TemplateBody=template)
+    put_state("Shop", {}, region=other)
+    assert f"watch only {other}, {REGION}" in run("init").err
+    (fleet,) = load_config(CONFIG).fleets
+    assert (fleet.regions, fleet.secrets) == ([other, REGION], [secret])
 
 
 def test_records_the_key_of_the_state_bucket(run: CliRunner) -> None:

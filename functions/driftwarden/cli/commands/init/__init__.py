@@ -24,7 +24,7 @@ class InitOptions(ConnectionOptions):
 
 @click.command(
     cls=DocumentedCommand,
-    examples={"init --subscribe ops@example.com": "Watch all stacks, and send alerts by email"},
+    examples={"init --subscribe ops@example.com": "Watch this region's stacks, and send alerts by email"},
 )
 @click.argument("stacks", nargs=-1, metavar="[STACK]...")
 @click.option(
@@ -46,8 +46,9 @@ class InitOptions(ConnectionOptions):
 def init(options: InitOptions) -> int:
     """Write a configuration file, from which `make deploy` creates a deployment.
 
-    Without names, the deployment will watch all current and future stacks. With names, it will watch only
-    those, each with its own Lambda function. You do not need this command if you use the single template.
+    Without names, the deployment will watch all current and future stacks of the regions that this command
+    searches. With names, it will watch only those, each with its own Lambda function. You do not need this
+    command if you use the single template.
 
     The file lists the secrets that the stacks reference, for you to review. The command reads no secret
     value, and never overwrites a file.

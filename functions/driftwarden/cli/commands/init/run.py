@@ -6,6 +6,7 @@ import json
 import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from itertools import chain
 from pathlib import Path
 from typing import Final, TypeAlias
@@ -53,7 +54,19 @@ def run_init(options: InitOptions) -> int:
     with suppress(ConfigurationError):  # `make deploy` checks again.
         find_deployment(session.clients).refuse_template()
 
-    groups = _find_stack_groups(session, options.stacks)
+    search = StackSearch(session, options.stacks)
+    refs = _select_stacks(search, options.stacks)
+    if not options.stacks:
+        options = _limit_to_searched(session, options, search, refs)
+        if options.regions != tuple(search.sources.regions):
+            # cdkd's state can name more regions, whose CloudFormation stacks the fleet will watch too.
+            search.sources.regions = options.regions
+            refs = list(dict.fromkeys([*refs, *_select_stacks(search, ())]))
+    search.coverage.print_summary(refs)
+
+    groups: dict[StackRef, list[StackState]] = {}
+    for kind, source_refs in group_by(refs, lambda ref: ref.source).items():
+        groups |= _load_stack_groups(search.open_session(kind), source_refs)
     text = _format_config(session, options, groups)
     with path.open("x", encoding="utf-8") as file:
         file.write(text)
@@ -73,18 +86,28 @@ def _get_default_path() -> Path:
     return Path(_DEFAULT_FILE.name)
 
 
-def _find_stack_groups(session: CommandSession, names: Sequence[str]) -> dict[StackRef, list[StackState]]:
-    """Load the named stacks of both sources, or all stacks if there is no name."""
-    search = StackSearch(session, names)
+def _select_stacks(search: StackSearch, names: Sequence[str]) -> list[StackRef]:
+    """Return the named stacks of both sources, or all stacks if there is no name."""
     refs = search.select(names, all_stacks=not names)
     if search.coverage.failures:
         raise StateError(" ".join([*search.coverage.failures.values(), "To skip a source, use --source."]))
-    search.coverage.print_summary(refs)
+    return refs
 
-    groups: dict[StackRef, list[StackState]] = {}
-    for kind, source_refs in group_by(refs, lambda ref: ref.source).items():
-        groups |= _load_stack_groups(search.open_session(kind), source_refs)
-    return groups
+
+def _limit_to_searched(
+    session: CommandSession, options: InitOptions, search: StackSearch, refs: Sequence[StackRef]
+) -> InitOptions:
+    """Return the options of a fleet that watches only where the search has looked for secrets."""
+    if search.coverage.is_limited_to_cdkd:
+        return replace(options, source=SourceKind.CDKD)
+    if options.regions:
+        return options
+    regions = sorted({session.clients.region, *(ref.region for ref in refs if ref.region)})
+    session.out.warn(
+        f"The deployment will watch only {', '.join(regions)}. "
+        f"For every region, write the file with --stack-region {ALL_REGIONS}."
+    )
+    return replace(options, regions=tuple(regions))
 
 
 def _load_stack_groups(session: CommandSession, refs: Sequence[StackRef]) -> dict[StackRef, list[StackState]]:
