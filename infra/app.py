@@ -65,7 +65,7 @@ def _disable_four_eyes(config: DeploymentConfig) -> DeploymentConfig:
     sys.stderr.write(
         "On the emulator, four_eyes and the approver settings are off: one approval is enough.\n"
     )
-    defaults = config.defaults.model_copy(update={"four_eyes": False, "approvals": 1, "approver_groups": {}})
+    defaults = config.defaults.model_copy(update={"four_eyes": False, "approvals": 1})
     return config.model_copy(update={"defaults": defaults})
 
 

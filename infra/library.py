@@ -20,7 +20,7 @@ from .scanner.change_events import ChangeEventPipeline
 from .scanner.digest import DailyDigest
 from .scanner.function import ScannerFunction
 from .shared.stack import add_code_assets, apply_tags_and_boundary
-from .stacks.main import create_chat_topic, create_deployment_resources
+from .stacks.main import create_deployment_resources
 from .stacks.scanners import ScannerGroup
 
 __all__ = [
@@ -161,9 +161,6 @@ class FleetScanner(Construct):
         defaults = scanner.shared.defaults
         apply_tags_and_boundary(self, defaults)
         config = DeploymentConfig(defaults=defaults, stacks=list(scanner.stacks), fleets=list(fleets))
-        if config.uses_chat and not any(watched.chat for watched in scanner.stacks):
-            # The topic has a fixed name, so its logical id must not depend on who uses it.
-            create_chat_topic(scanner, scanner.shared)
         if config.event_watched_fleets:
             scanner.watch_fleets(config.event_watched_fleets)
         scanner.digest.add_fleets(config.fleets)

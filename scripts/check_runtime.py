@@ -156,7 +156,7 @@ def prepare_account(emulator: Emulator) -> dict[str, str]:
         "APPROVALS_TOPIC_ARN": topic,
         "OWN_READER_ARN": reader["Arn"],
         "SCANNER_SETTINGS": json.dumps({"": listed, "all": {}}),
-        "DIGEST_SETTINGS": json.dumps({"stacks": {f"{ACCOUNT}/{REGION}/cfn.{_STACK}": False}, "owners": []}),
+        "DIGEST_SETTINGS": json.dumps({"stacks": [f"{ACCOUNT}/{REGION}/cfn.{_STACK}"], "owners": []}),
         "WATCHED_STACKS": "[]",
         "WATCHED_FLEETS": '["all"]',
         "REVERTIBLE_STACKS": json.dumps({f"{REGION}/{_STACK}": {}}),

@@ -16,7 +16,6 @@ class ChangeEventEnvironment(FunctionEnvironment):
         watched: The listed stacks, as `{account}/{region}/{qualified name}`. An empty account means the
             function's own. Only the keys of an object count.
         fleets: Names of the fleets with change events. Their scans are sent to the FIFO queue `scan_queue`.
-        deployers: ARN patterns of the principals that deploy stacks.
         own_roles: ARNs of the roles that perform reverts.
     """
 
@@ -26,7 +25,6 @@ class ChangeEventEnvironment(FunctionEnvironment):
     )
     fleets: Json[list[str]] = Field(alias="WATCHED_FLEETS", default=[])
     scan_queue: str = Field(alias="SCAN_QUEUE", default="")
-    deployers: Json[list[str]] = Field(alias="DEPLOYERS", default=[])
     own_roles: Json[list[str]] = Field(alias="OWN_ROLES", default=[])
 
     @property

@@ -18,7 +18,6 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import PublishError
 from driftwarden.reports.storage.s3 import AWS_ERRORS
-from driftwarden.scan.cloudtrail.change_events.matching import KnownPrincipals
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
 from process_change_events.environment import ChangeEventEnvironment
 from process_change_events.requests import build_rescan_requests, list_regions, parse_message_bodies
@@ -35,11 +34,8 @@ def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment)
     messages = list(parse_message_bodies(event))
     router = StackRouter(environment)
     indexes = router.load_indexes(list_regions(messages, account))
-    principals = KnownPrincipals(
-        deployers=environment.deployers, revert_roles=frozenset(environment.own_roles)
-    )
     scans = []
-    for request in build_rescan_requests(messages, indexes, principals, account):
+    for request in build_rescan_requests(messages, indexes, environment.own_roles, account):
         full_scan = router.get_scan_event(request.index.stack_id) or {}
         for scan in request.build_events(full_scan):
             scans.append((request.index, scan))

@@ -8,14 +8,14 @@ It already names its stack, and lists its writes in `touched`.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
 from aws_lambda_powertools.utilities.data_classes.sqs_event import SQSEvent, SQSRecord
 
 from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite
-from driftwarden.scan.cloudtrail.change_events.matching import KnownPrincipals, match_writes
+from driftwarden.scan.cloudtrail.change_events.matching import match_writes
 from driftwarden.scan.cloudtrail.change_events.queue import POSTPONED_KEY
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.scan.cloudtrail.event_sources import is_global_source
@@ -40,7 +40,7 @@ class RescanRequest:
 
     def add(self, write: ResourceWrite) -> None:
         """Keep each identity's latest call of each operation, because each can explain another property."""
-        key: tuple[object, ...] = (write.logical_id, write.deployer)
+        key: tuple[object, ...] = (write.logical_id,)
         if event := write.event:
             key += (event.identity, event.person, event.name)
         if key not in self.writes or write.at >= self.writes[key].at:
@@ -48,7 +48,7 @@ class RescanRequest:
 
     def build_events(self, full_scan: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         """Yield copies of a full scan's event with at most `MAX_WRITES_PER_SCAN` writes each."""
-        ordered = sorted(self.writes.values(), key=lambda write: (write.logical_id, write.at, write.deployer))
+        ordered = sorted(self.writes.values(), key=lambda write: (write.logical_id, write.at))
         writes = [write.model_dump(mode="json", by_alias=True, exclude_none=True) for write in ordered]
         for start in range(0, len(writes), MAX_WRITES_PER_SCAN):
             touched = writes[start : start + MAX_WRITES_PER_SCAN]
@@ -103,14 +103,14 @@ def list_regions(messages: Iterable[ChangeMessage], own_account: str) -> dict[st
 def build_rescan_requests(
     messages: Iterable[ChangeMessage],
     indexes: Mapping[str, list[ResourceIndex]],
-    principals: KnownPrincipals,
+    revert_roles: Collection[str],
     own_account: str,
 ) -> Iterable[RescanRequest]:
     """Group CloudTrail events and postponed scans by stack. `indexes` are by account id."""
     requests = {index.stack_id: RescanRequest(index) for found in indexes.values() for index in found}
     for message in messages:
         if not isinstance(message, ScanEvent):
-            for index, write in match_writes(message, indexes[message["recipientAccountId"]], principals):
+            for index, write in match_writes(message, indexes[message["recipientAccountId"]], revert_roles):
                 requests[index.stack_id].add(write)
             continue
         stack = message.get_stack_id(own_account)

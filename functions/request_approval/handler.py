@@ -24,7 +24,7 @@ from request_approval.events import (
     build_approval_request,
     format_execution_error,
 )
-from request_approval.outcomes import publish_progress, record_outcome
+from request_approval.outcomes import record_outcome
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step
 from runtime.gate_events import RunInput, parse_input
@@ -125,9 +125,8 @@ def _notify_waiting(_: dict[str, Any], execution: str, environment: GateEnvironm
     reason = ""
     if isinstance(locked, dict):
         reason = format_execution_error(locked) or ""
-    publish_progress(
-        environment, build_waiting_notification(run.stack_id, run.plan_id, run.number, execution, reason)
-    )
+    notification = build_waiting_notification(run.stack_id, run.plan_id, run.number, execution, reason)
+    publish_notification(environment.clients, environment.approvals_topic_arn, notification)
     return {"notified": True}
 
 
@@ -165,7 +164,7 @@ def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironm
 def _publish_request(environment: GateEnvironment, notification: Alert, plan: PlanContent) -> None:
     publish_notification(environment.clients, environment.approvals_topic_arn, notification)
     try:
-        if topic := environment.get_chat_topic(plan.stack_id):
+        if topic := environment.chat_topic_arn:
             publish_to_chat(environment.clients, topic, build_request_message(notification, plan.stack_id))
     except (GateError, PublishError):
         # A retry would notify the approvers twice.

@@ -14,7 +14,6 @@ from driftwarden.core.errors import (
     DriftwardenError,
     IdentityUnknown,
     PlanMismatch,
-    PublishError,
     ServiceUnavailableError,
     UnknownPlan,
     UnverifiedInvocationError,
@@ -32,7 +31,6 @@ from driftwarden.gate.messages.outcome_text import render_cause
 from driftwarden.gate.messages.review import get_scope
 from driftwarden.gate.run_names import build_run_name
 from driftwarden.gate.verification import list_in_sync
-from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.sinks.sns import publish_notification
 from driftwarden.remediation.model.status import RevertStatus
 from request_approval.events import PartialRunInput, build_outcome
@@ -70,7 +68,8 @@ def record_outcome(
         _record_outcome_events(outcome, environment)
     record_reverted_findings(outcome, environment)
 
-    publish_progress(environment, build_outcome_notification(outcome, links))
+    notification = build_outcome_notification(outcome, links)
+    publish_notification(environment.clients, environment.approvals_topic_arn, notification)
     uri = links.document.uri
     return {"ending": outcome.ending.value, "outcome": uri, "cause": render_cause(outcome, uri)}
 
@@ -121,17 +120,6 @@ def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
     if is_valid and info.name == build_run_name(stack, plan_id, number):
         return {"planId": plan_id, "number": number}
     return {"planId": None, "number": None}
-
-
-def publish_progress(environment: GateEnvironment, notification: Alert) -> None:
-    """Publish a delay or an outcome. Nothing else may reach the outcomes topic."""
-    publish_notification(environment.clients, environment.approvals_topic_arn, notification)
-    try:
-        if topic := environment.outcomes_topic_arn:
-            publish_notification(environment.clients, topic, notification)
-    except PublishError:
-        # An error would fail an execution whose revert succeeded.
-        logger.exception("Failed to publish to the outcomes topic")
 
 
 def apply_expiry(outcome: RunOutcome, environment: GateEnvironment) -> RunOutcome:

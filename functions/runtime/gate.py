@@ -30,14 +30,13 @@ class GateEnvironment(RevertEnvironment):
     """Environment variables of a gate function, and the services built from them."""
 
     approvals_topic_arn: str = Field(alias="APPROVALS_TOPIC_ARN", min_length=1)
-    outcomes_topic_arn: str | None = Field(alias="OUTCOMES_TOPIC_ARN", default=None)
+    chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
     revert_arn: str = Field(alias="REVERT_ARN", min_length=1)
     run_arn: str = Field(alias="RUN_ARN", min_length=1)
     decide_arn: str = Field(alias="DECIDE_ARN", min_length=1)
     four_eyes: bool = Field(alias="FOUR_EYES", default=False)
     approvers: Json[list[str]] = Field(alias="APPROVERS", default=[])
     approvals: int = Field(alias="APPROVALS", ge=1, default=1)
-    approver_groups: Json[dict[str, list[str]]] = Field(alias="APPROVER_GROUPS", default={})
     personal_identities: Json[list[str]] = Field(alias="PERSONAL_IDENTITIES", default=[])
     approval_seconds: int = Field(alias="APPROVAL_SECONDS", ge=1, default=86_400)
     key_arn: str | None = Field(alias="SNAPSHOT_KEY_ARN", default=None)
@@ -57,7 +56,6 @@ class GateEnvironment(RevertEnvironment):
         """The rules for who may approve."""
         return ApproverPolicy(
             approvers=self.approvers,
-            groups=self.approver_groups,
             personal_identities=self.personal_identities,
         )
 

@@ -10,8 +10,8 @@ from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.reports.document import ScanReport
 
 NAMESPACE: Final = "Driftwarden"
-MetricScope: TypeAlias = Literal["stack", "deployment", "none"]
-"""Granularity of metric dimensions. CloudWatch bills each combination of name and dimensions."""
+MetricScope: TypeAlias = Literal["stack", "none"]
+"""Whether a scanner publishes metrics. CloudWatch bills each combination of name and stack."""
 _MAX_DIMENSION_LENGTH: Final = 1024
 
 
@@ -24,7 +24,7 @@ def emit_scan_metrics(document: ScanReport, seconds: float, scope: MetricScope) 
     Args:
         document: The scan report.
         seconds: Duration of the scan.
-        scope: `stack` adds a stack dimension to account and region; `none` disables metrics.
+        scope: `none` disables the metrics.
     """
     if scope == "none":
         return
@@ -33,8 +33,7 @@ def emit_scan_metrics(document: ScanReport, seconds: float, scope: MetricScope) 
     metrics = Metrics(namespace=NAMESPACE, service="")
     metrics.add_dimension(name="account", value=_sanitize_dimension(document.account))
     metrics.add_dimension(name="region", value=_sanitize_dimension(document.region))
-    if scope == "stack":
-        metrics.add_dimension(name="stack", value=_sanitize_dimension(document.stack_id.qualified_name))
+    metrics.add_dimension(name="stack", value=_sanitize_dimension(document.stack_id.qualified_name))
     if not document.error:
         metrics.add_metric(name="Drifted", unit=MetricUnit.Count, value=summary.drifted)
         metrics.add_metric(name="Deleted", unit=MetricUnit.Count, value=summary.deleted)

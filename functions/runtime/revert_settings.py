@@ -53,7 +53,6 @@ class ConfigTable(BaseModel):
     revert_role_arn: str | None = None
     undeclared: UndeclaredMode | None = None
     grants: RevertGrants = RevertGrants()
-    chat: bool = False
 
     def allows(self, source: SourceKind) -> bool:
         """Return whether the table allows reverting a stack of this source that it selects."""
@@ -82,7 +81,6 @@ class RevertEnvironment(FunctionEnvironment):
     writer_arn: str | None = Field(alias="WRITER_ROLE_ARN", default=None)
     fleet_reader_arn: str | None = Field(alias="FLEET_READER_ARN", default=None)
     fleet_writer_arn: str | None = Field(alias="FLEET_WRITER_ARN", default=None)
-    chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
     tables: Json[dict[str, ConfigTable]] = Field(
         alias="REVERTIBLE_STACKS", default_factory=read_settings_layer, validate_default=True
     )
@@ -154,13 +152,6 @@ class RevertEnvironment(FunctionEnvironment):
             redactor=redactor,
             compare_snapshot=snapshots.compare,
         )
-
-    def get_chat_topic(self, stack: StackId) -> str | None:
-        """Return the ARN of the chat topic if the stack's messages go there."""
-        uses_chat = self.chat_topic_arn and any(table.chat for table in self._find_tables(stack))
-        if not uses_chat:
-            return None
-        return self.chat_topic_arn
 
     @cached_property
     def _exclusions(self) -> list[Exclusion]:

@@ -7,8 +7,6 @@ fleet's run reads the resources of the services that had a write (`event.service
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta
-
 from driftwarden.core.model import StackState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.resources.skipped import should_read
@@ -36,15 +34,9 @@ def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector:
     if not event.is_event_scan:
         return ResourceSelector()
 
-    paths: dict[str, tuple[()]] = {}
-    for write in event.touched:
-        if write.logical_id not in state.records:
-            continue
-        if write.deployer and _is_before_deploy(write.at, state):
-            continue
-        paths[write.logical_id] = ()
+    paths = {write.logical_id: () for write in event.touched if write.logical_id in state.records}
     if not paths:
-        raise ScanSkipped(reason="these changes were made by the last deploy")
+        raise ScanSkipped(reason="the changed resources are no longer in the stack")
     return ResourceSelector(paths=paths)
 
 
@@ -59,10 +51,3 @@ def list_read_services(event: ScanEvent, state: StackState) -> set[str]:
 def _index_services(state: StackState) -> dict[str, set[str]]:
     records = (record for record in state.records.values() if should_read(record.resource_type))
     return {record.logical_id: list_resource_marks(record) for record in records}
-
-
-def _is_before_deploy(at: datetime, state: StackState) -> bool:
-    deployed = state.origin.last_modified
-    if not deployed:
-        return False
-    return at <= datetime.fromisoformat(deployed).astimezone(UTC) + timedelta(seconds=1)

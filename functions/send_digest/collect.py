@@ -43,11 +43,6 @@ CHAT: Final = Recipient("chat")
 SHARED_TOPIC: Final = Recipient("alerts")
 
 
-class _Routing(NamedTuple):
-    uses_chat: bool
-    owner: str = ""
-
-
 class _ReadFailure(NamedTuple):
     reason: str
     is_corrupt: bool = False
@@ -68,12 +63,10 @@ class DigestCollector:
         self._environment = environment
         self._bucket = environment.bucket
         self._received = {name: set(record.batches) for name, record in state.recipients.items()}
-        self._members: dict[StackId, _Routing] = {}
+        self._owners: dict[StackId, str] = {}  # Has each member of a fleet.
         self._has_all_members = True
         self._scanned: set[StackId] = set()
         self._seen_changes: dict[StackId, set[str]] = defaultdict(set)
-        # For a stack of a fleet without an inventory, and for an object that belongs to no stack.
-        self._default_routing = _Routing(uses_chat=bool(environment.chat_topic_arn))
 
     def collect(self) -> None:
         """Fill `digests`. Raises `PublishError` if the bucket cannot be listed."""
@@ -85,15 +78,15 @@ class DigestCollector:
         """Return the stacks that are watched, or have a queued change."""
         return self._scanned.union(self._seen_changes)
 
-    def add_unreadable(self, key: str, reason: str, routing: _Routing | None = None) -> None:
+    def add_unreadable(self, key: str, reason: str, owner: str = "") -> None:
         """Name an object in the digests that may lack something because of it."""
         sentence = log_error(f"Not included: {format_s3_uri(self._bucket.name, key)} {reason}")
         self.unreadable.append(sentence)
-        for recipient in self._select_recipients(routing or self._default_routing):
+        for recipient in self._select_recipients(owner):
             self.digests[recipient].unreadable.append(sentence)
 
     def _load_members(self) -> None:
-        for fleet, uses_chat in self._environment.fleets.items():
+        for fleet in self._environment.fleets:
             # A fleet has no inventory before its first run.
             for key, inventory in self._load_all([build_fleet_key(fleet, "inventory.json")], StackInventory):
                 if isinstance(inventory, _ReadFailure):
@@ -101,7 +94,7 @@ class DigestCollector:
                     self._has_all_members = False
                     continue
                 for member in inventory.members:
-                    self._members[member.stack_id] = _Routing(uses_chat, member.owner)
+                    self._owners[member.stack_id] = member.owner
 
     def _collect_changes(self) -> None:
         keys = [entry["Key"] for entry in self._bucket.list_objects(DIGEST_QUEUE)]
@@ -115,7 +108,7 @@ class DigestCollector:
             if batch.is_corrupt:
                 # No later read can succeed, so it is deleted once it was named. S3 keeps its version.
                 self.batch_keys[batch_id] = key
-                for recipient in self._select_recipients(self._default_routing):
+                for recipient in self._select_recipients():
                     self.digests[recipient].parts.add(BatchPart(batch_id))
 
     def _add_batch(self, batch_id: str, batch: ChangeBatch) -> None:
@@ -125,10 +118,9 @@ class DigestCollector:
             if change.id in seen:
                 continue
             seen.add(change.id)
-            # The change goes where its alert would have gone.
-            routing = _Routing(self._default_routing.uses_chat and not change.skips_chat, change.owner)
             part = BatchPart(batch_id, change.owner)
-            for recipient in self._select_recipients(routing):
+            # The change goes where its alert would have gone.
+            for recipient in self._select_recipients(change.owner):
                 digest = self.digests[recipient]
                 digest.parts.add(part)
                 if part.name not in self._received.get(recipient.name, ()):
@@ -139,43 +131,37 @@ class DigestCollector:
             build_history_key(stack): stack
             for stack in self._bucket.list_stacks(HISTORIES)
             # Without a fleet's inventory, any stack may be watched.
-            if self._find_routing(stack) or not self._has_all_members
+            if self._is_watched(stack) or not self._has_all_members
         }
         self._scanned.update(stacks.values())
         for key, history in self._load_all(list(stacks), FindingHistory):
             stack = stacks[key]
-            routing = self._find_routing(stack) or self._default_routing
+            owner = self._owners.get(stack, "")
             if isinstance(history, _ReadFailure):
-                self.add_unreadable(key, history.reason, routing)
+                self.add_unreadable(key, history.reason, owner)
             elif not history.is_valid_for(locate_history(self._bucket, stack).empty):
-                self.add_unreadable(key, "is corrupt.", routing)
+                self.add_unreadable(key, "is corrupt.", owner)
             elif not history.destroyed_at:
-                self._add_history(stack, history, routing)
+                self._add_history(stack, history, history.owner or owner)
 
-    def _add_history(self, stack: StackId, history: FindingHistory, routing: _Routing) -> None:
+    def _add_history(self, stack: StackId, history: FindingHistory, owner: str) -> None:
         for finding in history.open_findings:
             if finding.is_resource_drift and finding.is_confirmed:
                 key, entry = describe_open_finding(stack, finding)
-                for recipient in self._select_recipients(routing, history.owner):
+                for recipient in self._select_recipients(owner):
                     self.digests[recipient].add(key, entry)
 
-    def _find_routing(self, stack: StackId) -> _Routing | None:
-        """Return None if the stack is not watched."""
-        listed = self._environment.settings.stacks
-        for path in map(build_stack_path, stack.with_ancestors):
-            if path in listed:
-                return _Routing(listed[path])
-        return self._members.get(stack)
+    def _is_watched(self, stack: StackId) -> bool:
+        paths = map(build_stack_path, stack.with_ancestors)
+        return stack in self._owners or not self._environment.settings.stacks.isdisjoint(paths)
 
-    def _select_recipients(self, routing: _Routing, owner: str = "") -> list[Recipient]:
-        """Return who gets an entry. If chat does not, note that the topic needs a subscriber."""
-        owner = owner or routing.owner
+    def _select_recipients(self, owner: str = "") -> list[Recipient]:
+        """Return who gets an entry about a stack of this owner."""
         topic = SHARED_TOPIC
         if owner in self._environment.settings.owners:
             topic = Recipient(f"alerts-{owner}", owner)
-        if routing.uses_chat:
+        if self._environment.chat_topic_arn:
             return [topic, CHAT]
-        self.digests[topic].is_covered_by_chat = False
         return [topic]
 
     def _load_all(self, keys: Sequence[str], model: type[M]) -> Iterator[tuple[str, M | _ReadFailure]]:

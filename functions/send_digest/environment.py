@@ -11,21 +11,21 @@ class DigestSettings(JsonModel):
     """The settings that can be too large for a variable.
 
     Attributes:
-        stacks: Whether each listed stack uses chat, by its `build_stack_path`.
+        stacks: The `build_stack_path` of each listed stack.
         owners: Those that have a topic.
     """
 
-    stacks: dict[str, bool]
+    stacks: frozenset[str]
     owners: frozenset[str]
 
 
 class DigestEnvironment(FunctionEnvironment):
-    """`fleets` says whether each fleet uses chat, by its name."""
+    """`fleets` has the names of the deployment's fleets."""
 
     alerts_topic_arn: str = Field(alias="ALERTS_TOPIC_ARN", pattern=r"^arn:[^:]+:sns:[^:]+:[^:]+:.+$")
     chat_topic_arn: str = Field(alias="CHAT_TOPIC_ARN", default="")
     owner_topics: str = Field(alias="OWNER_TOPICS", default="")
-    fleets: Json[dict[str, bool]] = Field(alias="DIGEST_FLEETS", default={})
+    fleets: Json[list[str]] = Field(alias="DIGEST_FLEETS", default=[])
     settings: Json[DigestSettings] = Field(
         alias="DIGEST_SETTINGS", default_factory=read_settings_layer, validate_default=True
     )

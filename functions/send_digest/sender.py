@@ -91,7 +91,7 @@ class DigestSender:
             self._publish(recipient, message)
         except NoSubscriber:
             # The claim stays, because the digest was published if only the check for subscribers failed.
-            if recipient == CHAT or not self._reaches_chat(digest):
+            if recipient == CHAT or not self._reaches_chat():
                 raise
         except Exception:
             store.release(recipient.name)
@@ -111,8 +111,8 @@ class DigestSender:
         elif publish_to_chat(clients, environment.chat_topic_arn, build_chat_message(document)):
             self.sent_count += 1
 
-    def _reaches_chat(self, digest: Digest) -> bool:
+    def _reaches_chat(self) -> bool:
         """A team may use only chat. If chat fails, the changes stay in the queue for it."""
-        if not digest.is_covered_by_chat:
+        if not self._environment.chat_topic_arn:
             return False
         return has_confirmed_subscriber(self._bucket.clients, self._environment.chat_topic_arn)

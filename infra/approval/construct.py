@@ -12,7 +12,7 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from driftwarden.core.deployment_outputs import APPROVALS_OUTPUT, OUTCOMES_OUTPUT
+from driftwarden.core.deployment_outputs import APPROVALS_OUTPUT
 from driftwarden.gate.execution_verifier import STOPPED_STATUSES
 
 from ..config.models import DeploymentConfig
@@ -21,6 +21,7 @@ from ..iam.approval import GateArns
 from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from ..iam.principals import create_service_principal
 from ..iam.reads import READ_JUSTIFICATIONS
+from ..iam.scanner import ALERT_ACTIONS, get_chat_topic_arn
 from ..scanner.monitoring import create_delivery_alarm
 from ..shared.context import FunctionResources
 from ..shared.function import HandlerFunction, create_log_group
@@ -35,7 +36,6 @@ from .definitions import (
     build_run_definition,
 )
 from .stack_access import grant_stack_access
-from .stack_settings import configure_chat
 
 
 class ApprovalWorkflow(Construct):
@@ -87,11 +87,7 @@ class ApprovalWorkflow(Construct):
 
         self.revert_role_arn = grant_stack_access(self, self.planner, self.executor, config, shared)
         """ARN of the revert role of the listed stacks in this account, if there are any."""
-        configure_chat(self.requester, config)
-        # The approvals topic also gets the outcomes.
-        other_subscribers = [item for item in defaults.outcome_subscriptions if item not in subscribers]
-        if other_subscribers:
-            self._add_outcomes_topic(other_subscribers)
+        self._configure_chat()
 
         self.revert, self.run, self.remind, self.decide = self._create_state_machines()
         self._add_stopped_execution_rule()
@@ -121,18 +117,11 @@ class ApprovalWorkflow(Construct):
         self._suppress_nag_findings()
         self._add_outputs()
 
-    def _add_outcomes_topic(self, subscribers: Sequence[str]) -> None:
-        """Create the topic for delays and outcomes. With a fixed name, a queue can allow it in advance."""
-        name = f"{self._shared.defaults.deployment}-outcomes"
-        outcomes = NotificationTopic(
-            self, "Outcomes", key=self._shared.key, subscribers=subscribers, name=name
-        )
-        arn = outcomes.topic.topic_arn
-        self.requester.function.add_environment("OUTCOMES_TOPIC_ARN", arn)
-        self.requester.role.add_to_policy(iam.PolicyStatement(actions=["sns:Publish"], resources=[arn]))
-        create_delivery_alarm(outcomes, outcomes.topic, "the outcome of a revert", self._shared.alarms)
-        description = "SNS topic for the delays and outcomes of reverts."
-        cdk.CfnOutput(self, OUTCOMES_OUTPUT, key=OUTCOMES_OUTPUT, value=arn, description=description)
+    def _configure_chat(self) -> None:
+        """Send approval requests to the chat topic too."""
+        topic = get_chat_topic_arn(self._shared.defaults)
+        self.requester.function.add_environment("CHAT_TOPIC_ARN", topic)
+        self.requester.role.add_to_policy(iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=[topic]))
 
     def _add_outputs(self) -> None:
         for key, value in {
@@ -210,7 +199,6 @@ class ApprovalWorkflow(Construct):
         return {
             "FOUR_EYES": json.dumps(defaults.four_eyes),
             "APPROVERS": json.dumps(defaults.approvers),
-            "APPROVER_GROUPS": json.dumps(defaults.approver_groups),
             "PERSONAL_IDENTITIES": json.dumps(defaults.personal_identities),
         }
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import asdict
 
 import aws_cdk as cdk
@@ -16,7 +15,7 @@ from ..config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet
 from ..iam.cloudformation import ANY_STACK, grant_control_read, grant_control_writes
 from ..iam.organization import grant_organization_role
 from ..iam.revert import describe_grants
-from ..iam.scanner import ALERT_ACTIONS, get_chat_topic_arn, get_state_bucket_name
+from ..iam.scanner import get_state_bucket_name
 from ..shared.context import FunctionResources
 from ..shared.function import HandlerFunction
 
@@ -38,7 +37,7 @@ def configure_stacks(
     """
     function = handler.function
     defaults = config.defaults
-    _add_settings(handler, config, lambda table: _build_settings(table, defaults))
+    _add_settings(handler, config)
     function.add_environment("STATE_BUCKET", defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}")
     function.add_environment("STATE_PREFIX", defaults.state_prefix)
     function.add_environment("UNDECLARED", defaults.undeclared)
@@ -53,20 +52,7 @@ def configure_stacks(
         grant_control_read(handler.role, shared.control.bucket_arn)
 
 
-def configure_chat(handler: HandlerFunction, config: DeploymentConfig) -> None:
-    """Let the function that notifies approvers send the requests of stacks with `chat` to the chat topic."""
-    if any(table.revert and table.chat for table in config.tables):
-        topic = get_chat_topic_arn(config.defaults)
-        handler.function.add_environment("CHAT_TOPIC_ARN", topic)
-        handler.role.add_to_policy(iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=[topic]))
-        _add_settings(handler, config, lambda table: {"chat": table.chat})
-
-
-def _add_settings(
-    handler: HandlerFunction,
-    config: DeploymentConfig,
-    build: Callable[[WatchedStack | ScheduledFleet], dict[str, object]],
-) -> None:
+def _add_settings(handler: HandlerFunction, config: DeploymentConfig) -> None:
     """Pass the tables in the form of `RevertEnvironment.tables`.
 
     If a fleet allows reverts, the tables that do not are passed too, because they can take precedence.
@@ -79,12 +65,12 @@ def _add_settings(
     for watched in config.stacks:
         key = "/".join(part for part in watched.identity if part)
         if watched.revert:
-            settings[key] = build(watched)
+            settings[key] = _build_settings(watched, config.defaults)
         elif fleets:
             settings[key] = {"revert": False}
     for fleet in fleets:
         own = {"fleet": fleet.discovery_settings, "revert": fleet.revert}
-        settings[fleet.name] = build(fleet) | own
+        settings[fleet.name] = _build_settings(fleet, config.defaults) | own
     add_settings(handler.function, "REVERTIBLE_STACKS", settings)
 
     if fleets and config.organization_id:

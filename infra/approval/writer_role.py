@@ -43,16 +43,10 @@ class RevertRole(Construct):
         )
         executor.function.add_environment("WRITER_ROLE_ARN", self.role.role_arn)
         suppress_all_resources(self.role, revert_iam.WRITE_JUSTIFICATION)
-        suppress_wildcard_arns(
-            self.role,
-            "The action also requires access to the stack's own resource, which is named exactly, "
-            "or the service generates the ARN suffix (log streams).",
-            *revert_iam.list_wildcard_arns(stacks),
-        )
         if any(watched.passes_any_role for watched in stacks):
             suppress_wildcard_arns(
                 self.role,
-                "The roles are unknown without state_file or pass_roles. They can be passed only to the "
+                "The roles are unknown without pass_roles. They can be passed only to the "
                 "services of the stack's resource types, and Driftwarden's own roles are denied.",
                 revert_iam.ANY_ROLE,
             )

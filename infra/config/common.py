@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Any, Literal
+
+from pydantic import model_validator
 
 from driftwarden.core.settings import RoleArn
 from driftwarden.fleet.discovery.sources import SourceSettings
@@ -16,6 +18,7 @@ from .fields import (
     WriteAction,
 )
 from .grants import ReadGrants
+from .removed import reject_removed_settings
 
 
 class CommonSettings(ReadGrants, SourceSettings):
@@ -29,21 +32,24 @@ class CommonSettings(ReadGrants, SourceSettings):
     """Time zone of `cron(...)` schedules."""
     undeclared: Literal["report", "drift", "ignore"] = "drift"
     """Whether undeclared values and additions count as drift, are only reported, or are left out."""
-    attribution: bool = True
-    """Look up who made each change in CloudTrail event history."""
     watch_events: bool = False
     """Scan a resource whenever CloudTrail reports a write to it. For fleets, the default is `true`."""
     security_hub: bool = False
     """Import findings into Security Hub CSPM, in the stack's own account and region."""
     event_bus: EventBus | None = None
     """Name or ARN of the event bus that receives an event for each change of a finding."""
-    chat: bool = False
-    """Also publish alerts to the chat topic."""
     revert: bool = False
     """Allow revert requests. It never applies to Driftwarden's own stacks or those that a tool manages."""
     extra_write_actions: list[WriteAction] = []
     """Additional IAM actions for reverts, for Cloud Control handlers or `iam:PassRole`."""
     pass_roles: list[RoleArn] = []
-    """The roles that `iam:PassRole` covers. If this and `state_file` are unset, reverts can pass any role."""
+    """The roles that `iam:PassRole` covers. If unset, reverts can pass any role."""
     pass_roles_to: list[ServiceName] = []
     """Services that roles may be passed to. Defaults to those of the stack's resource types."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _reject_removed_settings(cls, values: Any) -> Any:
+        if isinstance(values, dict):
+            reject_removed_settings(values)
+        return values

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Literal
 
 from pydantic import Field, model_validator
 
@@ -13,7 +13,6 @@ from .fields import (
     CallerPattern,
     DeploymentName,
     ExternalId,
-    GroupName,
     HttpsUrl,
     PolicyArn,
     Subscriber,
@@ -49,15 +48,11 @@ class DeploymentDefaults(CommonSettings):
     """Retention of the CloudWatch log groups."""
     memory_size: int = Field(default=512, ge=512, le=10_240)
     """Memory of each Lambda function, in MB. More memory also gives it more CPU time."""
-    metrics: Literal["stack", "deployment", "none"] = "none"
-    """`stack` adds nine CloudWatch metrics for each stack, and `deployment` for each account and region.
+    metrics: Literal["stack", "none"] = "none"
+    """`stack` adds nine CloudWatch metrics for each listed stack, and a dashboard that shows them.
 
     Nine metrics cost 2.70 USD a month.
     """
-    alarms: Literal["stack", "deployment"] = "stack"
-    """Create two alarms per stack, or one set for the deployment."""
-    deployers: list[CallerPattern] = []
-    """ARN patterns of the sessions that deploy your stacks. Their writes during a deploy start no scan."""
     tags: dict[TagKey, TagValue] = {}
     """Tags for all resources, in addition to `application = driftwarden`."""
     external_id: ExternalId = "driftwarden"
@@ -75,24 +70,19 @@ class DeploymentDefaults(CommonSettings):
     """ARN patterns of allowed approvers. If empty, IAM permissions alone decide."""
     approvals: int = Field(default=1, ge=1, le=10)
     """Number of people who must approve a plan."""
-    approver_groups: dict[GroupName, Annotated[list[CallerPattern], Field(min_length=1)]] = {}
-    """ARN patterns by group name. At least one member of each group must approve."""
     personal_identities: list[CallerPattern] = []
     """ARN patterns of roles that only one person can use. They may then request or approve reverts.
 
     IAM users and IAM Identity Center users need no entry.
     """
     approval_subscriptions: list[Subscriber] = []
-    """Subscribers to approval requests. Defaults to `alert_subscriptions`."""
-    outcome_subscriptions: list[Subscriber] = []
-    """More recipients, such as the requesters, who are told when a revert is delayed or has ended."""
+    """Subscribers to approval requests and their outcomes. Defaults to `alert_subscriptions`."""
 
     @model_validator(mode="after")
     def _validate_approver_settings(self) -> DeploymentDefaults:
         settings = {
             "approvers": bool(self.approvers),
             "approvals": self.approvals > 1,
-            "approver_groups": bool(self.approver_groups),
             "personal_identities": bool(self.personal_identities),
         }
         configured = [name for name, is_set in settings.items() if is_set]

@@ -117,6 +117,5 @@ EventBus = Annotated[
         "an event bus name or ARN",
     ),
 ]
-GroupName = Annotated[str, StringFormat(r"[\w -]{1,64}", "1 to 64 letters, digits, spaces or hyphens")]
 HttpsUrl = Annotated[str, StringFormat(r"https://[!-~]{1,500}", "an HTTPS URL")]
 Subscriber = Annotated[str, SUBSCRIBER_FORMAT]

@@ -72,12 +72,6 @@ class DeploymentConfig(BaseModel):
         if tool := find_managing_tool(stack.ref):
             raise ValueError(f"revert: stack {stack.name} is managed by {tool.name}; remove the setting")
 
-    @model_validator(mode="after")
-    def _validate_deployers(self) -> DeploymentConfig:
-        if self.defaults.deployers and not any(table.watch_events for table in self.tables):
-            raise ValueError("deployers: not used unless a stack or fleet has watch_events = true")
-        return self
-
     @property
     def tables(self) -> list[WatchedStack | ScheduledFleet]:
         """The stacks and the fleets."""
@@ -114,11 +108,6 @@ class DeploymentConfig(BaseModel):
     def allows_reverts(self) -> bool:
         """Whether the deployment has an approval gate."""
         return any(table.revert for table in self.tables)
-
-    @property
-    def uses_chat(self) -> bool:
-        """Whether alerts go to chat channels."""
-        return any(table.chat for table in self.tables)
 
     @property
     def event_watched_stacks(self) -> list[WatchedStack]:
@@ -158,4 +147,4 @@ def load_config(path: Path) -> DeploymentConfig:
             f"{path} does not exist. Run `driftwarden init`, or copy infra/watched-stacks.example.toml."
         )
     example = "docs/reference/configuration.md"
-    return parse_toml(read_text(path), _ConfigFile, source=str(path), example=example, folder=path.parent)
+    return parse_toml(read_text(path), _ConfigFile, source=str(path), example=example)

@@ -40,8 +40,6 @@ def iter_warnings(config: DeploymentConfig) -> Iterator[str]:
     for owner, subscribers in defaults.alert_owners.items():
         if not subscribers:
             yield f"The alerts of owner {owner} have no subscriber. Add one to alert_owners in [defaults]."
-    if config.stacks and defaults.alarms == "deployment" and defaults.metrics != "deployment":
-        yield 'alarms = "deployment" detects missed scans only with metrics = "deployment".'
 
 
 def _iter_strings(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from abc import abstractmethod
 from collections.abc import Iterable
-from pathlib import Path
 from typing import Any, Final, NamedTuple, Self
 
-from pydantic import Field, ValidationInfo, field_validator
+from pydantic import Field
 
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.settings import RoleArn, Source
@@ -24,7 +23,6 @@ from .fields import (
     TypeName,
 )
 from .grants import ReadGrants, is_template_reader
-from .state_file import read_state_file
 
 _PASS_ROLE_SETTINGS: Final = ("pass_roles", "pass_roles_to")
 _REVERT_SETTINGS: Final = ("extra_write_actions", *_PASS_ROLE_SETTINGS)
@@ -126,17 +124,6 @@ class WatchedStack(StackTable):
     """Limit the roles that scan and revert this stack to these resource types."""
     revert_role_arn: RoleArn | None = None
     """Role to assume for reverts in another account. Required with `revert` and `role_arn`."""
-    state_file: str | None = None
-    """For cdkd: a copy of the state, relative to the configuration file. It supplies `resource_types`."""
-
-    @field_validator("state_file")
-    @classmethod
-    def _validate_state_file(cls, value: str | None, info: ValidationInfo) -> str | None:
-        if value is None:
-            return None
-        path = Path((info.context or {}).get("folder", "."), value)
-        read_state_file(path)
-        return str(path)
 
     def apply_defaults(self, defaults: DeploymentDefaults) -> Self:
         # The source decides the scanner's permissions, and a template is built without a request to AWS.
@@ -155,16 +142,12 @@ class WatchedStack(StackTable):
         return names
 
     def _validate(self) -> None:
-        if self.resource_types is not None and self.state_file is not None:
-            raise ValueError("give resource_types or state_file, not both")
-        if self.state_file and self.source != SourceKind.CDKD:
-            raise ValueError("state_file: only cdkd stacks have one; use resource_types")
         if self.revert and self.role_arn and not self.revert_role_arn:
             raise ValueError("revert: needs revert_role_arn with role_arn; the reader role cannot write")
         self._reject_unless(self.revert, ["revert_role_arn"], "without revert = true")
         super()._validate()
         self._reject_unless(self.is_remote, ["revert_role_arn"], "without role_arn")
-        self._reject_unless(not self.is_remote, ["resource_types", "state_file"], _WITH_ROLE)
+        self._reject_unless(not self.is_remote, ["resource_types"], _WITH_ROLE)
 
     @property
     def reader_role_arns(self) -> list[str]:
@@ -196,14 +179,6 @@ class WatchedStack(StackTable):
         if self.role_arn:
             account = get_arn_account(self.role_arn)
         return StackIdentity(account, self.region, self.ref.qualified_name)
-
-    @property
-    def passes_any_role(self) -> bool:
-        if not super().passes_any_role:
-            return False
-        if not self.state_file:
-            return True
-        return not read_state_file(Path(self.state_file)).roles
 
 
 class ScheduledFleet(StackTable, FleetDefinition):

@@ -230,10 +230,9 @@ class FleetInfrastructure(Construct):
         topics = [
             self._shared.alerts.topic_arn,
             get_urgent_topic_arn(defaults),
+            get_chat_topic_arn(defaults),
             *get_owner_topic_arns(defaults),
         ]
-        if any(fleet.chat for fleet in self._fleets):
-            topics.append(get_chat_topic_arn(defaults))
         yield iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=topics)
         yield iam.PolicyStatement(actions=["s3:PutObject"], resources=[f"{self._reports}/{DIGEST_QUEUE}*"])
         yield allow_key_use(self._shared.key.key_arn, "s3", "sns", "sqs")
@@ -337,7 +336,6 @@ class FleetInfrastructure(Construct):
             manual_arn=machines.manual.state_machine_arn,
             scanner_arn=self._scanner_alias,
             interval_minutes=compute_scan_interval(fleet),
-            uses_event_history=fleet.attribution or (fleet.revert and self._shared.defaults.four_eyes),
         )
         publish_scan_target(self, target)
 

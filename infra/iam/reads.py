@@ -10,7 +10,6 @@ from os.path import commonprefix
 from pathlib import Path
 from typing import Final
 
-import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
@@ -37,7 +36,6 @@ from driftwarden.secrets.resolve.fetch import (
 
 from ..config.grants import ReadGrants
 from ..config.models import WatchedStack
-from ..config.state_file import read_state_file
 from .customer_data import DENIED_ACTIONS
 from .nag import suppress_wildcard_arns
 from .regions import build_region_condition, get_global_regions
@@ -84,23 +82,12 @@ _SERVICES_WITH_DATA_LISTINGS: Final = frozenset(
 
 def uses_default_read_policy(watched: WatchedStack) -> bool:
     """Return whether the stack is in this account and its resource types are not configured."""
-    return not (watched.role_arn or get_configured_types(watched))
-
-
-def get_configured_types(watched: WatchedStack) -> tuple[str, ...]:
-    """Return the types from `resource_types` or `state_file`; empty if they are unknown."""
-    if watched.state_file is None:
-        return tuple(watched.resource_types or ())
-    types = read_state_file(Path(watched.state_file)).types
-    # The file does not show which types its nested stacks contain.
-    if "AWS::CloudFormation::Stack" in types:
-        return ()
-    return types
+    return not (watched.role_arn or watched.resource_types)
 
 
 def get_resource_types(watched: WatchedStack) -> tuple[str, ...]:
     """Return the configured types, or else the default types."""
-    return get_configured_types(watched) or list_default_types()
+    return tuple(watched.resource_types or list_default_types())
 
 
 def allow_update_reads(stacks: Sequence[WatchedStack]) -> iam.PolicyStatement:
@@ -179,9 +166,6 @@ def build_resource_read_statements(watched: WatchedStack) -> Iterator[iam.Policy
     types = get_resource_types(watched)
     if not uses_default_read_policy(watched):
         actions = _list_required_actions(types) | {*list_batch_actions(types)}
-        if watched.state_file is not None:
-            actions -= {GET_PARAMETER, GET_PARAMETERS}
-            yield from _allow_own_parameters(watched)
         yield _allow_reads("ReadResources", actions, [watched.region])
     if replica_actions := list_read_actions(MULTI_REGION_TYPES.intersection(types)):
         yield _allow_reads("ReadReplicas", replica_actions)
@@ -265,16 +249,6 @@ def _allow_reads(sid: str, actions: Iterable[str], regions: Iterable[str] = ()) 
     return iam.PolicyStatement(
         sid=sid, actions=sorted(actions), resources=["*"], conditions=build_region_condition(allowed)
     )
-
-
-def _allow_own_parameters(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
-    prefix = f"arn:{cdk.Aws.PARTITION}:ssm:{watched.region}:{cdk.Aws.ACCOUNT_ID}:parameter/"
-    if names := read_state_file(Path(str(watched.state_file))).parameters:
-        yield iam.PolicyStatement(
-            sid="ReadOwnParameters",
-            actions=[GET_PARAMETER, GET_PARAMETERS],
-            resources=[prefix + name.lstrip("/") for name in names],
-        )
 
 
 def suppress_secret_patterns(role: iam.Role, grants: Sequence[ReadGrants]) -> None:

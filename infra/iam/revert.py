@@ -4,36 +4,28 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from pathlib import Path
-from typing import NamedTuple
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.core.arns import get_arn_account
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StateOrigin
-from driftwarden.core.text_files import read_text
+from driftwarden.core.model import SourceKind
 from driftwarden.gate.iam.arn_formats import WILDCARD
-from driftwarden.gate.iam.permission_check import RevertGrants, hash_physical_id
-from driftwarden.gate.iam.resource_arns import ArnScope
-from driftwarden.gate.iam.session_policy import build_grants
+from driftwarden.gate.iam.permission_check import RevertGrants
 from driftwarden.remediation.permissions.actions import (
     MULTI_REGION_TYPES,
-    list_removal_actions,
     list_write_actions,
 )
 from driftwarden.remediation.permissions.write_permissions import PASS_ROLE, list_revert_role_actions
-from driftwarden.state.schema import read_document
 
-from ..config.state_file import read_state_file
 from ..config.tables import ScheduledFleet, StackTable, WatchedStack
 from .cloudformation import get_state_unconfirmed_arn
 from .fleet_reader import DECRYPT_JUSTIFICATION, allow_state_decryption
 from .nag import suppress_all_resources, suppress_wildcard_arns
-from .reads import deny_parameter_decryption, get_configured_types, get_resource_types
+from .reads import deny_parameter_decryption, get_resource_types
 from .regions import GLOBAL_SERVICES, build_region_condition, get_global_regions
 from .self_protection import deny_bucket_changes
 from .statements import compact_statements, create_managed_policies
@@ -41,7 +33,7 @@ from .statements import compact_statements, create_managed_policies
 ANY_ROLE = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/*"
 
 WRITE_JUSTIFICATION = {
-    "Revert": "Without state_file, the resources are known only at run time. The update actions are listed "
+    "Revert": "The resources are known only at run time. The update actions are listed "
     "individually and restricted by region, and Driftwarden's own resources are denied."
 }
 """Justification for `Resource: *`, by Sid prefix."""
@@ -49,18 +41,6 @@ _ACCOUNT_JUSTIFICATION = {
     "Revert": "The role updates every stack that may be reverted: the actions are those of the declared "
     "updates. Each update has a session of its own, and Driftwarden's own roles are denied.",
 }
-
-MAX_ARN_CHARS = 20_000
-"""Total ARN length that fits within IAM quotas. Larger stacks are scoped by session policies only."""
-
-_PLACEHOLDER_ACCOUNT = "000000000000"
-
-
-class _WriteGrant(NamedTuple):
-    """An IAM action, and the resources on which it is allowed."""
-
-    action: str
-    arns: tuple[str, ...]
 
 
 def build_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
@@ -70,18 +50,18 @@ def build_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.Polic
         replicated_types = MULTI_REGION_TYPES.intersection(get_resource_types(watched))
         replica_actions.update(list_write_actions(replicated_types))
 
-    # Actions with the same resources and regions share a statement.
-    groups: defaultdict[tuple[tuple[str, ...], frozenset[str]], list[str]] = defaultdict(list)
-    for grant, stack_regions in sorted(_collect_regions_by_grant(stacks).items()):
-        if grant.action in replica_actions:
+    # Actions with the same regions share a statement.
+    groups: defaultdict[frozenset[str], list[str]] = defaultdict(list)
+    for action, stack_regions in sorted(_collect_regions_by_action(stacks).items()):
+        if action in replica_actions:
             # A replica can be in any region, so the statement gets no region condition.
-            groups[grant.arns, frozenset()].append(grant.action)
+            groups[frozenset()].append(action)
         else:
-            groups[grant.arns, frozenset(stack_regions)].append(grant.action)
+            groups[frozenset(stack_regions)].append(action)
 
     statements = [
-        iam.PolicyStatement(actions=actions, resources=list(arns), conditions=build_region_condition(regions))
-        for (arns, regions), actions in groups.items()
+        iam.PolicyStatement(actions=actions, resources=[WILDCARD], conditions=build_region_condition(regions))
+        for regions, actions in groups.items()
     ]
     for watched in stacks:
         if PASS_ROLE in watched.extra_write_actions:
@@ -89,19 +69,17 @@ def build_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.Polic
     yield from compact_statements(statements, "Revert")
 
 
-def _collect_regions_by_grant(stacks: Sequence[WatchedStack]) -> dict[_WriteGrant, set[str]]:
-    """Return the regions in which the stacks need each grant, except for `iam:PassRole`."""
-    regions: defaultdict[_WriteGrant, set[str]] = defaultdict(set)
+def _collect_regions_by_action(stacks: Sequence[WatchedStack]) -> dict[str, set[str]]:
+    """Return the regions in which the stacks need each action, except for `iam:PassRole`."""
+    regions: defaultdict[str, set[str]] = defaultdict(set)
     for watched in stacks:
-        arns_by_action = _derive_arns_by_action(watched)
-        actions = {*list_revert_role_actions(get_configured_types(watched)), *watched.extra_write_actions}
+        actions = {*list_revert_role_actions(watched.resource_types or ()), *watched.extra_write_actions}
         for action in actions - {PASS_ROLE}:
-            grant = _WriteGrant(action, tuple(arns_by_action.get(action, [WILDCARD])))
             service = action.partition(":")[0]
             if service in GLOBAL_SERVICES:
-                regions[grant].update(get_global_regions(watched.region))
+                regions[action].update(get_global_regions(watched.region))
             else:
-                regions[grant].add(watched.region)
+                regions[action].add(watched.region)
     return regions
 
 
@@ -218,102 +196,13 @@ def describe_grants(table: StackTable) -> RevertGrants:
     if not isinstance(table, WatchedStack):
         return grants
 
-    if table.state_file:
-        roles = read_state_file(Path(table.state_file)).roles
-        grants = replace(grants, pass_roles=(*table.pass_roles, *roles))
-    if _derive_arns_by_action(table):
-        hashes = tuple(hash_physical_id(record.physical_id) for record in _load_resources(table))
-        grants = replace(grants, resource_hashes=hashes)
-    return replace(grants, resource_types=get_configured_types(table))
-
-
-def _derive_arns_by_action(watched: WatchedStack) -> Mapping[str, Sequence[str]]:
-    """Derive resource ARNs per action from `state_file`.
-
-    Only ARNs that follow from a resource's identity are used. ARNs found in properties can change with the
-    next deployment.
-    """
-    if watched.state_file is None or not get_configured_types(watched):
-        return {}
-
-    collected = _collect_resource_arns(watched)
-    arns_by_action = {action: sorted(arns) for action, arns in collected.items() if WILDCARD not in arns}
-
-    unscoped_actions = set(watched.extra_write_actions)
-    for name in get_resource_types(watched):
-        # The ARNs of added children are not in the state. Actions that also update the parent keep its ARN.
-        unscoped_actions |= set(list_removal_actions([name])) - set(list_write_actions([name]))
-    for action in unscoped_actions:
-        arns_by_action.pop(action, None)
-
-    all_arns = sorted({arn for arns in arns_by_action.values() for arn in arns})
-    if len(json.dumps(all_arns)) > MAX_ARN_CHARS:
-        return {}
-    return {action: [_localize_arn(arn) for arn in arns] for action, arns in arns_by_action.items()}
-
-
-def _collect_resource_arns(watched: WatchedStack) -> dict[str, set[str]]:
-    """Return the ARNs that each action needs, with `*` for those that do not follow from an identity."""
-    scope = ArnScope(partition="aws", region=watched.region, account=_PLACEHOLDER_ACCOUNT)
-    arns_by_action: defaultdict[str, set[str]] = defaultdict(set)
-    for record in _load_resources(watched):
-        identity = replace(record, properties=_get_path_property(record), cdkd_capture=None)
-        full_grants = build_grants(record, scope)
-        identity_grants = build_grants(identity, scope)
-        write_actions = list_write_actions([record.resource_type])
-
-        for action in write_actions:
-            arns = identity_grants.get(action, ())
-            if arns and arns == full_grants.get(action):
-                arns_by_action[action].update(arns)
-            else:
-                arns_by_action[action].add(WILDCARD)
-        for action in full_grants.keys() - set(write_actions):
-            arns_by_action[action].add(WILDCARD)
-    return arns_by_action
-
-
-def list_wildcard_arns(stacks: Sequence[WatchedStack]) -> list[str]:
-    """Return the derived ARNs that contain a wildcard, for cdk-nag suppression."""
-    patterns: set[str] = set()
-    for watched in stacks:
-        for arns in _derive_arns_by_action(watched).values():
-            patterns.update(arn for arn in arns if WILDCARD in arn)
-    return sorted(patterns)
-
-
-def _load_resources(watched: WatchedStack) -> Iterator[ResourceState]:
-    document = json.loads(read_text(Path(str(watched.state_file))))
-    ref = StackRef(watched.name, watched.region)
-    yield from read_document(document, ref, StateOrigin(bucket="", key="", etag="")).records.values()
-
-
-def _get_path_property(record: ResourceState) -> dict[str, str]:
-    """Keep only `Path`, which is part of IAM ARNs."""
-    path = record.properties.get("Path")
-    if not isinstance(path, str):
-        return {}
-    return {"Path": path}
-
-
-def _localize_arn(arn: str) -> str:
-    """Substitute the deployment's partition and account."""
-    return arn.replace("arn:aws:", f"arn:{cdk.Aws.PARTITION}:", 1).replace(
-        f":{_PLACEHOLDER_ACCOUNT}:", f":{cdk.Aws.ACCOUNT_ID}:"
-    )
+    return replace(grants, resource_types=tuple(table.resource_types or ()))
 
 
 def _allow_pass_role(table: StackTable) -> iam.PolicyStatement:
     grants = describe_grants(table)
-    roles = [_to_role_arn(role) for role in grants.pass_roles]
     return iam.PolicyStatement(
         actions=[PASS_ROLE],
-        resources=roles or [ANY_ROLE],
+        resources=table.pass_roles or [ANY_ROLE],
         conditions={"StringEquals": {"iam:PassedToService": list(grants.service_principals)}},
     )
-
-
-def _to_role_arn(name_or_arn: str) -> str:
-    if ":" in name_or_arn:
-        return name_or_arn
-    return ANY_ROLE.removesuffix("*") + name_or_arn

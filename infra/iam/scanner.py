@@ -61,8 +61,7 @@ def build_scanner_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatem
     yield from _allow_state_reads(watched)
     yield from allow_stack_reads()
     yield from build_resource_read_statements(watched)
-    if watched.attribution:
-        yield _allow("LookUpCloudTrailEvents", ["cloudtrail:LookupEvents"], ["*"])
+    yield _allow("LookUpCloudTrailEvents", ["cloudtrail:LookupEvents"], ["*"])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,7 +71,6 @@ class ScannerOutputArns:
     reports: str
     control_bucket: str
     topics: list[str]
-    chat: str
     dead_letter_queue: str
     changes_queue: str
     key: str
@@ -107,10 +105,7 @@ def build_output_statements(
         account_status_arn = f"{outputs.reports}/{build_account_key(watched.role_arn)}"
         yield _allow("UpdateAccountStatus", ["s3:GetObject", "s3:PutObject"], [account_status_arn])
 
-    topics = list(outputs.topics)
-    if watched.chat:
-        topics.append(outputs.chat)
-    yield _allow("PublishAlerts", [*ALERT_ACTIONS], topics)
+    yield _allow("PublishAlerts", [*ALERT_ACTIONS], outputs.topics)
     if watched.security_hub and not watched.role_arn:
         yield _allow(
             "ImportSecurityHubFindings",

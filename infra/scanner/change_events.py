@@ -182,7 +182,6 @@ class ChangeEventPipeline(Construct):
             description="starts scans of changed resources",
             shared=self._shared,
             statements=self._build_statements(),
-            environment={"DEPLOYERS": json.dumps(self._shared.defaults.deployers)},
             timeout_minutes=TIMEOUT_MINUTES,
         )
         add_settings(watcher.function, "WATCHED_STACKS", ["/".join(stack.identity) for stack in self._stacks])

@@ -71,6 +71,7 @@ class DailyDigest(Construct):
             statements=[],
             environment={
                 "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,
+                "CHAT_TOPIC_ARN": get_chat_topic_arn(defaults),
                 **build_owner_topic_environment(defaults),
             },
             key_services=("s3", "sns", "sqs"),
@@ -78,12 +79,11 @@ class DailyDigest(Construct):
         self._function = handler.function
         self._role = handler.role
         settings = {
-            "stacks": {build_stack_path(get_stack_id(watched)): watched.chat for watched in stacks},
+            "stacks": [build_stack_path(get_stack_id(watched)) for watched in stacks],
             "owners": sorted(defaults.alert_owners),
         }
         add_settings(self._function, "DIGEST_SETTINGS", settings)
         self._grant_access()
-        self._configure_chat(stacks)
         self._create_schedule()
         self._create_alarms()
         cdk.CfnOutput(
@@ -96,10 +96,8 @@ class DailyDigest(Construct):
 
     def add_fleets(self, fleets: Sequence[ScheduledFleet]) -> None:
         """Include the stacks of all the deployment's fleets. Call it once."""
-        uses_chat = {fleet.name: fleet.chat for fleet in fleets}
-        self._function.add_environment("DIGEST_FLEETS", json.dumps(uses_chat, separators=(",", ":")))
+        self._function.add_environment("DIGEST_FLEETS", json.dumps([fleet.name for fleet in fleets]))
         self._allow_objects(["s3:GetObject"], f"{FLEETS}*/inventory.json")
-        self._configure_chat(fleets)
 
     def _grant_access(self) -> None:
         shared = self._shared
@@ -116,16 +114,12 @@ class DailyDigest(Construct):
         self._allow_objects(["s3:PutObject"], f"{DIGEST_PAGES}*")
 
         owner_topics = get_owner_topic_arns(shared.defaults)
-        self._allow(ALERT_ACTIONS, shared.alerts.topic_arn, *owner_topics)
+        self._allow(
+            ALERT_ACTIONS, shared.alerts.topic_arn, get_chat_topic_arn(shared.defaults), *owner_topics
+        )
         self._allow(["sqs:SendMessage"], shared.dead_letter_queue.queue_arn)
         suppress_wildcard_arns(self._role, OWNER_TOPIC_JUSTIFICATION, *owner_topics)
         suppress_all_resources(self._role, XRAY_JUSTIFICATION)
-
-    def _configure_chat(self, tables: Sequence[CommonSettings]) -> None:
-        if any(table.chat for table in tables):
-            topic = get_chat_topic_arn(self._shared.defaults)
-            self._function.add_environment("CHAT_TOPIC_ARN", topic)
-            self._allow(ALERT_ACTIONS, topic)
 
     def _allow_objects(self, names: Sequence[str], pattern: str) -> None:
         arn = self._shared.reports.arn_for_objects(pattern)

@@ -126,8 +126,12 @@ class ScannerFunction(Construct):
         if self._metrics_mode != "stack":
             return self.function.metric_invocations(statistic="SampleCount")
         stack = get_stack_id(self.watched)
-        return create_scan_count_metric(
-            account=stack.account, region=stack.region, stack=stack.qualified_name
+        # Only a completed scan publishes its duration.
+        return cloudwatch.Metric(
+            namespace=METRICS_NAMESPACE,
+            metric_name="ScanSeconds",
+            dimensions_map={"account": stack.account, "region": stack.region, "stack": stack.qualified_name},
+            statistic="SampleCount",
         )
 
     def _build_environment(self, shared: FunctionResources) -> dict[str, str]:
@@ -194,9 +198,7 @@ class ScannerFunction(Construct):
     def _suppress_nag_findings(self, shared: FunctionResources) -> None:
         reasons: dict[str, str] = {}
         if not self.watched.role_arn:
-            reasons |= READ_JUSTIFICATIONS
-            if self.watched.attribution:
-                reasons |= ATTRIBUTION_JUSTIFICATION
+            reasons |= READ_JUSTIFICATIONS | ATTRIBUTION_JUSTIFICATION
         suppress_all_resources(self._role, reasons | XRAY_JUSTIFICATION)
 
         suppress_wildcard_arns(
@@ -224,16 +226,6 @@ class ScannerFunction(Construct):
         )
 
 
-def create_scan_count_metric(**dimensions: str) -> cloudwatch.Metric:
-    """Create a metric that counts completed scans; only those publish `ScanSeconds`."""
-    return cloudwatch.Metric(
-        namespace=METRICS_NAMESPACE,
-        metric_name="ScanSeconds",
-        dimensions_map=dimensions,
-        statistic="SampleCount",
-    )
-
-
 def _build_output_arns(shared: FunctionResources) -> ScannerOutputArns:
     return ScannerOutputArns(
         reports=shared.reports.bucket_arn,
@@ -241,9 +233,9 @@ def _build_output_arns(shared: FunctionResources) -> ScannerOutputArns:
         topics=[
             shared.alerts.topic_arn,
             get_urgent_topic_arn(shared.defaults),
+            get_chat_topic_arn(shared.defaults),
             *get_owner_topic_arns(shared.defaults),
         ],
-        chat=get_chat_topic_arn(shared.defaults),
         dead_letter_queue=shared.dead_letter_queue.queue_arn,
         changes_queue=get_queue_arn(get_changes_queue_name(shared.defaults)),
         key=shared.key.key_arn,

@@ -14,9 +14,8 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from ..config.models import DeploymentDefaults, WatchedStack
-from ..iam.scanner import get_stack_id
 from ..shared.context import METRICS_NAMESPACE
-from .function import ScannerFunction, create_scan_count_metric
+from .function import ScannerFunction
 from .schedule import compute_scan_interval
 
 MINUTES_PER_HOUR = 60
@@ -32,7 +31,6 @@ DASHBOARD_METRICS = {
 }
 NOT_BREACHING = cloudwatch.TreatMissingData.NOT_BREACHING
 MISSING = cloudwatch.TreatMissingData.MISSING
-_DIMENSIONS_BY_METRICS_MODE = {"stack": "account,region,stack", "deployment": "account,region"}
 
 
 class EvaluationPeriods(NamedTuple):
@@ -70,7 +68,7 @@ class ScannerAlarms(Construct):
 
 
 class DeploymentMonitoring(Construct):
-    """Deployment-wide alarms and dashboard."""
+    """Deployment-wide alarms, and a dashboard if the scanners publish metrics."""
 
     def __init__(
         self,
@@ -102,43 +100,17 @@ class DeploymentMonitoring(Construct):
             description="An alert is due, but has no confirmed subscriber. Run `driftwarden doctor`.",
             topic=topic,
         )
-        if defaults.alarms == "deployment" and defaults.metrics == "deployment":
-            self._create_regional_alarms(stacks, defaults, topic)
-        self._create_dashboard(defaults, failures)
+        # Only the scanners of listed stacks publish the metrics.
+        if stacks and defaults.metrics == "stack":
+            self._create_dashboard(failures)
 
-    def _create_regional_alarms(
-        self, stacks: Sequence[WatchedStack], defaults: DeploymentDefaults, topic: sns.ITopic
-    ) -> None:
-        """Create one missed-scan alarm per account and region, based on its most frequent schedule."""
-        intervals: dict[tuple[str, str], int] = {}
-        for watched in stacks:
-            location = get_stack_id(watched).account, watched.region
-            interval = compute_scan_interval(watched)
-            intervals[location] = min(interval, intervals.get(location, interval))
-        for (account, region), interval in intervals.items():
-            evaluation = compute_evaluation_periods(interval)
-            if evaluation:
-                if cdk.Token.is_unresolved(account):
-                    name = f"SilentHere-{region}"
-                else:
-                    name = f"Silent{account}-{region}"
-                create_missed_scan_alarm(
-                    self,
-                    name,
-                    create_scan_count_metric(account=account, region=region),
-                    evaluation,
-                    f"in {region}",
-                    topic,
-                )
-
-    def _create_dashboard(self, defaults: DeploymentDefaults, failures: sqs.IQueue) -> None:
+    def _create_dashboard(self, failures: sqs.IQueue) -> None:
         """Create the dashboard from search expressions, because a graph can list only 500 metrics."""
         dashboard = cloudwatch.Dashboard(self, "Dashboard", default_interval=cdk.Duration.days(7))
-        if dimensions := _DIMENSIONS_BY_METRICS_MODE.get(defaults.metrics):
-            for name, title in DASHBOARD_METRICS.items():
-                query = f'{{{METRICS_NAMESPACE},{dimensions}}} MetricName="{name}"'
-                metric = create_search_expression(query, "Maximum", 3600)
-                dashboard.add_widgets(create_graph(title, 24, metric))
+        for name, title in DASHBOARD_METRICS.items():
+            query = f'{{{METRICS_NAMESPACE},account,region,stack}} MetricName="{name}"'
+            metric = create_search_expression(query, "Maximum", 3600)
+            dashboard.add_widgets(create_graph(title, 24, metric))
 
         # Without quotes, a search term also matches a part of a name.
         functions = f'{{AWS/Lambda,FunctionName}} MetricName="Errors" FunctionName={cdk.Aws.STACK_NAME}'

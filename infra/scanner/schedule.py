@@ -63,7 +63,6 @@ class ScanSchedule(Construct):
         scheduler_role: SchedulerRole,
     ) -> None:
         super().__init__(scope, construct_id)
-        defaults = shared.defaults
         create_schedule(
             self,
             "Schedule",
@@ -79,7 +78,6 @@ class ScanSchedule(Construct):
             arn=scanner.function_arn,
             manual_arn=manual_arn,
             interval_minutes=compute_scan_interval(watched),
-            uses_event_history=watched.attribution or (watched.revert and defaults.four_eyes),
             account=get_stack_id(watched).account,
             region=watched.region,
             source=watched.source,

@@ -57,8 +57,6 @@ def _build_settings(
 ) -> ScannerSettings:
     if table.watch_events:
         fields["changes_queue"] = get_changes_queue_name(defaults)
-    if table.chat:
-        fields["chat_topic_arn"] = get_chat_topic_arn(defaults)
 
     # Not validated, because the values of the single template are tokens.
     return ScannerSettings.model_construct(
@@ -67,9 +65,10 @@ def _build_settings(
         scan_interval_minutes=compute_scan_interval(table),
         has_gate=table.revert,
         revert_sources=list(table.revert_kinds),
-        attribution=table.attribution,
+        attribution=True,
         security_hub=table.security_hub,
         event_bus=table.event_bus,
+        chat_topic_arn=get_chat_topic_arn(defaults),
         urgent_topic_arn=get_urgent_topic_arn(defaults),
         **fields,
     )

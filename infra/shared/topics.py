@@ -80,8 +80,8 @@ class OwnerTopics(Construct):
 class ChatTopic(Construct):
     """SNS topic for chat channels.
 
-    It is separate because Amazon Q Developer drops messages that do not follow its schema. The name is fixed
-    rather than exported, so the topic and its last publisher can be removed in one deployment.
+    It is separate because Amazon Q Developer drops messages that do not follow its schema. The name is
+    fixed, so that the other stacks need no export.
     """
 
     def __init__(

@@ -65,6 +65,7 @@ def create_deployment_resources(
         subscribers=defaults.urgent_subscriptions,
         name=get_urgent_topic_name(defaults),
     )
+    chat = ChatTopic(scope, "Chat", key=key, defaults=defaults)
 
     users = UserPolicies(
         scope, reports=storage.bucket.bucket_arn, control=storage.control.bucket_arn, key=key.key_arn
@@ -85,6 +86,7 @@ def create_deployment_resources(
 
     create_delivery_alarm(alerts, alerts.topic, "an alert", common.alarms)
     create_delivery_alarm(urgent, urgent.topic, "an urgent alert", common.alarms)
+    create_delivery_alarm(chat, chat.topic, "a chat message", common.alarms)
     for name, topic in OwnerTopics(scope, "AlertsOf", key=key, defaults=defaults).topics.items():
         create_delivery_alarm(topic, topic, f"an alert of {name}", common.alarms)
     DeploymentMonitoring(
@@ -95,26 +97,17 @@ def create_deployment_resources(
         topic=common.alarms,
         failures=common.dead_letter_queue,
     )
-    if config.uses_chat:
-        create_chat_topic(scope, common)
 
     for output, value, description in (
         (REPORTS_OUTPUT, common.reports.bucket_name, "Bucket with the reports, snapshots and event log."),
         (CONTROL_OUTPUT, common.control.bucket_name, "Bucket with the acceptances and the rule file."),
         (ALERTS_OUTPUT, common.alerts.topic_arn, "SNS topic for alerts about your stacks."),
         (URGENT_OUTPUT, urgent.topic.topic_arn, "SNS topic for pagers: critical findings and lost watch."),
+        (CHAT_OUTPUT, chat.topic.topic_arn, "SNS topic to connect to Slack or Microsoft Teams."),
         (ALARMS_OUTPUT, common.alarms.topic_arn, "SNS topic for alarms about Driftwarden itself."),
     ):
         cdk.CfnOutput(scope, output, key=output, value=value, description=description)
     return common
-
-
-def create_chat_topic(scope: Construct, common: DeploymentResources) -> None:
-    """Create the chat topic with its alarm and output."""
-    chat = ChatTopic(scope, "Chat", key=common.key, defaults=common.defaults)
-    create_delivery_alarm(chat, chat.topic, "a chat message", common.alarms)
-    description = "SNS topic to connect to Slack or Microsoft Teams."
-    cdk.CfnOutput(scope, CHAT_OUTPUT, key=CHAT_OUTPUT, value=chat.topic.topic_arn, description=description)
 
 
 class DriftwardenStack(DeploymentStack):

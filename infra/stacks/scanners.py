@@ -61,9 +61,7 @@ class ScannerGroup:
             manual_arn=scanner.manual_arn,
             scheduler_role=self._scheduler_role,
         )
-        if defaults.alarms == "stack":
-            topic = self._shared.alarms
-            ScannerAlarms(self._scope, f"Alarms-{suffix}", scanner=scanner, topic=topic)
+        ScannerAlarms(self._scope, f"Alarms-{suffix}", scanner=scanner, topic=self._shared.alarms)
         return scanner
 
 

@@ -51,7 +51,7 @@ class TemplateStack(cdk.Stack):
         add_grant_parameters(self)
 
         settings = DeploymentDefaults(four_eyes=four_eyes)
-        fleet = ScheduledFleet(name=FLEET, regions=[regions], revert=revert, chat=True, **SAMPLE_GRANTS)
+        fleet = ScheduledFleet(name=FLEET, regions=[regions], revert=revert, **SAMPLE_GRANTS)
         # Tokens do not have the formats that these settings require, so they bypass validation.
         settings = settings.model_copy(
             update={

@@ -68,6 +68,8 @@ def _deploy_and_edit(
     progress.print_step("Deploy Driftwarden with the CDK (the slowest step)")
     progress.print_detail("One scanner per stack, a reports bucket, an alerts topic and the approval gate")
     deployment.deploy()
+    # Otherwise its repeated edits would wait 15 minutes for their author, and miss the digest.
+    deployment.disable_author_lookup(ORDERS)
 
     progress.print_step("Create sample stacks")
     deploy_orders(emulator)

@@ -55,8 +55,8 @@ TRANSITIONS: Final = 3
 """Billed Step Functions transitions per scan, region and coordinator invocation."""
 DELIVERY_SECONDS: Final = 30
 """From an API call until its event is in the queue."""
-FIXED_USD: Final = 3 + 2 * 3 + 12 * 0.3 + 8 * 0.1 + 0.55
-"""The KMS key, two dashboards, the fleet's metrics, the alarms and the polling of two idle queues."""
+FIXED_USD: Final = 3 + 3 + 12 * 0.3 + 8 * 0.1 + 0.55
+"""The KMS key, the dashboard, the fleet's metrics, the alarms and the polling of two idle queues."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

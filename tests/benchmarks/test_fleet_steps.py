@@ -193,8 +193,8 @@ def test_digest_of_a_large_fleet(
 ) -> None:
     use_fake_credentials(monkeypatch, REGION)
     settings = {
-        "DIGEST_FLEETS": '{"all": true}',
-        "DIGEST_SETTINGS": '{"stacks": {}, "owners": []}',
+        "DIGEST_FLEETS": '["all"]',
+        "DIGEST_SETTINGS": '{"stacks": [], "owners": []}',
         "CHAT_TOPIC_ARN": f"arn:aws:sns:{REGION}:{ACCOUNT}:chat",
     }
     for name, value in (_ENVIRONMENT | settings).items():

@@ -37,7 +37,6 @@ role_arn = "arn:aws:iam::{MEMBER}:role/driftwarden-reader"
 revert = true
 revert_role_arn = "arn:aws:iam::{MEMBER}:role/driftwarden-reverter"
 secrets = ["arn:aws:secretsmanager:{REGION}:{MEMBER}:secret:shop/database"]
-attribution = true
 
 [[fleets]]
 name = "everything"

@@ -184,7 +184,7 @@ def test_approval_gate_takes_the_two_roles_for_two_people(tmp_path_factory: pyte
         patterns = json.loads(function["Environment"]["Variables"]["PERSONAL_IDENTITIES"])
         arns = (f"arn:aws:sts::{ACCOUNT}:assumed-role/{role}/a" for role in (names.requester, names.approver))
         requester, approver = (parse_identity({"type": "AssumedRole", "arn": arn}, patterns) for arn in arns)
-        ApproverPolicy(groups={}).check(requester, [approver])
+        ApproverPolicy().check(requester, [approver])
 
 
 def test_template_that_cannot_be_restricted_is_refused() -> None:

@@ -14,7 +14,6 @@ CHAT_OUTPUT: Final = "ChatTopicArn"
 DIGEST_OUTPUT: Final = "DigestFunctionArn"
 URGENT_OUTPUT: Final = "UrgentTopicArn"
 APPROVALS_OUTPUT: Final = "ApprovalsTopicArn"
-OUTCOMES_OUTPUT: Final = "OutcomesTopicArn"
 VIEWER_OUTPUT: Final = "ViewerPolicyArn"
 RESPONDER_OUTPUT: Final = "ResponderPolicyArn"
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import tomllib
-from pathlib import Path
 from typing import TypeVar
 
 from pydantic import BaseModel, ValidationError
@@ -14,7 +13,7 @@ from driftwarden.core.errors import ConfigurationError
 M = TypeVar("M", bound=BaseModel)
 
 
-def parse_toml(text: str, model: type[M], *, source: str, example: str, folder: Path | None = None) -> M:
+def parse_toml(text: str, model: type[M], *, source: str, example: str) -> M:
     """Parse TOML text and validate it against a model.
 
     Args:
@@ -22,7 +21,6 @@ def parse_toml(text: str, model: type[M], *, source: str, example: str, folder: 
         model: Pydantic model.
         source: Names the file in errors.
         example: Path of an example file to mention in errors.
-        folder: The file's directory, which validators receive as `context["folder"]`.
 
     Raises:
         ConfigurationError: The text is invalid. The error has one line per problem.
@@ -33,7 +31,7 @@ def parse_toml(text: str, model: type[M], *, source: str, example: str, folder: 
         reason = str(error).replace("at end of document", f"at line {len(text.splitlines())}, the last")
         raise ConfigurationError(f"{source}: not valid TOML: {reason}") from error
     try:
-        return model.model_validate(values, context={"folder": folder})
+        return model.model_validate(values)
     except ValidationError as error:
         raise ConfigurationError(*_format_errors(source, text, error, example)) from error
 

@@ -26,6 +26,7 @@ class ScannerSettings(JsonModel):
         owner: Owner to use if the stack has no tag with the key `owner_tag`.
         scan_interval_minutes: Longest time between two scheduled scans or runs; 0 if unknown.
         has_gate: Whether the approval gate reverts the stacks that have one of `revert_sources`.
+        attribution: Whether to look up authors in CloudTrail event history. Every deployment sets it.
         urgent_topic_arn: ARN of the topic for pagers. It may have no subscriber.
         alerts_queue: Name of the queue that makes the coordinator send a fleet's alerts between runs.
     """

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -28,12 +28,10 @@ class ApproverPolicy:
 
     Attributes:
         approvers: Allowed approvers. If empty, any principal that may start `decide` is allowed.
-        groups: Members by group name. One member of every group must approve.
         personal_identities: Users and roles that each belong to one person who has no other identity.
     """
 
     approvers: Sequence[str] = ()
-    groups: Mapping[str, Sequence[str]]
     personal_identities: Sequence[str] = ()
 
     def refuse_self_approval(self, requested_by: str | None, decided_by: str | None) -> None:
@@ -102,11 +100,11 @@ class ApproverPolicy:
         )
 
     def check(self, requester: CallerIdentity, approvers: Sequence[CallerIdentity]) -> None:
-        """Enforce the four-eyes rule and the approver lists.
+        """Enforce the four-eyes rule and the list of approvers.
 
         Raises:
-            NotAllowed: A principal is shared, two principals may be the same person, an approver is not
-                allowed, or a required group did not approve.
+            NotAllowed: A principal is shared, two principals may be the same person, or an approver is not
+                allowed.
         """
         for identity in (requester, *approvers):
             if not identity.person:
@@ -136,19 +134,6 @@ class ApproverPolicy:
                     f"{approver.arn} is not an allowed approver. Nothing was changed. Request the revert "
                     "again and use one of the configured approvers."
                 )
-        self._check_groups(approvers)
-
-    def _check_groups(self, approvers: Sequence[CallerIdentity]) -> None:
-        missing = [
-            name
-            for name, members in self.groups.items()
-            if not any(matches_any_pattern(identity.canonical_arn, members) for identity in approvers)
-        ]
-        if missing:
-            raise NotAllowed(
-                f"Required approval is missing from: {', '.join(sorted(missing))}. Nothing was changed. "
-                "Request the revert again and include an approver from each group."
-            )
 
 
 def _advise_working_alone() -> str:

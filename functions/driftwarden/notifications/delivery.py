@@ -87,7 +87,7 @@ def deliver(
         unsaved_incidents[name] = unsaved_incidents[name].merge(published.received_incidents[name])
     ended_members = publisher.close_incidents(decision.ended_members, opened_incidents)
 
-    decision, unqueued_stacks = _queue_deferred(stored.bucket, decision, context, errors)
+    decision, unqueued_stacks = _queue_deferred(stored.bucket, decision, errors)
 
     saver = DeliverySaver(stored, decision, published, errors)
     unsaved_stacks = saver.save_histories(context, unsaved_incidents)
@@ -106,11 +106,11 @@ def deliver(
 
 
 def _queue_deferred(
-    bucket: ReportBucket, decision: DeliveryPlan, context: SenderContext, errors: ErrorLog
+    bucket: ReportBucket, decision: DeliveryPlan, errors: ErrorLog
 ) -> tuple[DeliveryPlan, set[StackId]]:
     """Queue the updates for the digest. If that fails, return them as held, with their stacks."""
     try:
-        _queue_updates(bucket, decision.deferred, skips_chat=Route.CHAT not in context.topics)
+        _queue_updates(bucket, decision.deferred)
     except Exception as error:
         errors.add_publish_error(error)
         stacks = {update.stack for update in decision.deferred if update.stack}
@@ -148,7 +148,7 @@ def _complete_situation(
     return replace(situation, loaded_stacks={None})
 
 
-def _queue_updates(bucket: ReportBucket, updates: Sequence[Update], *, skips_chat: bool) -> None:
+def _queue_updates(bucket: ReportBucket, updates: Sequence[Update]) -> None:
     """Store the changes of the updates for the topic. The digest sends them to any chat too.
 
     Raises:
@@ -156,7 +156,7 @@ def _queue_updates(bucket: ReportBucket, updates: Sequence[Update], *, skips_cha
     """
     deleted = {update.stack for update in updates if update.cause.kind == "destroyed"}
     changes = chain.from_iterable(
-        _iter_changes(update, is_deleted=update.stack in deleted, skips_chat=skips_chat)
+        _iter_changes(update, is_deleted=update.stack in deleted)
         for update in updates
         if update.route is Route.TOPIC
     )
@@ -164,7 +164,7 @@ def _queue_updates(bucket: ReportBucket, updates: Sequence[Update], *, skips_cha
         queue_changes(bucket, batch)
 
 
-def _iter_changes(update: Update, *, is_deleted: bool, skips_chat: bool) -> Iterator[QueuedChange]:
+def _iter_changes(update: Update, *, is_deleted: bool) -> Iterator[QueuedChange]:
     stack = update.stack
     if stack is None:
         return
@@ -175,7 +175,6 @@ def _iter_changes(update: Update, *, is_deleted: bool, skips_chat: bool) -> Iter
         stack=stack.name,
         source=stack.source,
         owner=update.owner,
-        skips_chat=skips_chat,
     )
     changes = update.changes
     if changes is None:

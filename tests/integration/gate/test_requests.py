@@ -332,32 +332,24 @@ class TestNotification:
         for part in ("by: ann", "Reason: undo", "1 approval by", "DelaySeconds: 7 -> ", "edited by zoe"):
             assert part in text
 
-    @pytest.mark.parametrize("has_chat", [True, False])
-    def test_request_goes_to_chat(
-        self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch, has_chat: bool
-    ) -> None:
+    def test_request_goes_to_chat(self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("CHAT_TOPIC_ARN", gate.harness.topic)
-        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"chat": has_chat}}))
         gate.drift("Orders")
         open_request(gate, requestedBy="<!channel>```")
         messages = [json.loads(alert["Message"]) for alert in gate.harness.alerts()]
         texts = [message["content"]["description"] for message in messages if "content" in message]
-        assert [("120 -&gt; 30" in t, "<" in t, t.count("```")) for t in texts] == [
-            (True, False, 2)
-        ] * has_chat
+        assert [("120 -&gt; 30" in t, "<" in t, t.count("```")) for t in texts] == [(True, False, 2)]
 
     def test_chat_failure_does_not_fail_the_request(
         self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("CHAT_TOPIC_ARN", f"{gate.harness.topic}-missing")
-        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"chat": True}}))
         gate.drift("Orders")
         open_request(gate)
         assert len(gate.harness.alerts()) == 1
 
     def test_undeclared_secret_is_redacted(self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("CHAT_TOPIC_ARN", gate.harness.topic)
-        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"chat": True}}))
         boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
         reference = "{{resolve:secretsmanager:db:SecretString:password}}"
         gate.record(Tags=[{"Key": "login", "Value": reference}])

@@ -13,7 +13,7 @@ from tests.support.gate.harness import GateHarness
 ANN = "arn:aws:iam::123456789012:user/ann"
 BOB = "arn:aws:iam::123456789012:user/bob"
 ROLE = "arn:aws:sts::123456789012:assumed-role"
-POLICY = ApproverPolicy(groups={}, personal_identities=[f"{ROLE}/personal/*"])
+POLICY = ApproverPolicy(personal_identities=[f"{ROLE}/personal/*"])
 
 
 @pytest.fixture

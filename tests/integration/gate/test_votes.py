@@ -179,26 +179,6 @@ class TestApproverIdentities:
         with pytest.raises(NotAllowed, match="may be the same person"):
             quorum_gate.identify(plan, *users)
 
-    @pytest.mark.parametrize(
-        ("groups", "accepted"), [(["bob"], True), (["bob", "eve"], True), (["zoe"], False)]
-    )
-    def test_each_group_must_approve(
-        self,
-        quorum_gate: GateHarness,
-        plan: dict[str, Any],
-        monkeypatch: pytest.MonkeyPatch,
-        groups: list[str],
-        accepted: bool,
-    ) -> None:
-        patterns = {name: [f"arn:aws:iam::{ACCOUNT}:user/{name}"] for name in groups}
-        monkeypatch.setenv("APPROVER_GROUPS", json.dumps(patterns))
-        self.approve_twice(quorum_gate, plan)
-        if accepted:
-            quorum_gate.identify(plan, "ann", "bob", "eve")
-            return
-        with pytest.raises(NotAllowed, match="approval is missing from: zoe"):
-            quorum_gate.identify(plan, "ann", "bob", "eve")
-
 
 @pytest.mark.usefixtures("plan")
 def test_notification_includes_required_approvals(quorum_gate: GateHarness) -> None:

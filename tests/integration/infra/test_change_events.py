@@ -7,10 +7,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import pytest
-
-from driftwarden.core.errors import ConfigurationError
-from infra.config.models import load_config
 from infra.scanner.event_pattern import FREQUENT_RUNTIME_OPERATIONS
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.infra.templates import collect_actions, find_by_prefix, find_statement
@@ -109,11 +105,10 @@ def test_watcher_has_least_privilege(
     assert all(item["Resource"] != "*" for item in policy if "Sid" in item)
 
 
-def test_watcher_environment_lists_deployers_and_revert_roles(example: SynthesizedApp) -> None:
+def test_watcher_environment_lists_stacks_and_revert_roles(example: SynthesizedApp) -> None:
     watcher = find_by_prefix(example.find_resources("AWS::Lambda::Function"), "ChangesWatcher")
     variables = watcher["Environment"]["Variables"]
     assert json.loads(variables["WATCHED_STACKS"]) == ["/eu-central-1/Shop"]
-    assert json.loads(variables["DEPLOYERS"]) == ["arn:aws:sts::111122223333:assumed-role/pipeline/*"]
     assert "GateWriterRole" in json.dumps(variables["OWN_ROLES"])
 
 
@@ -164,21 +159,6 @@ def test_cross_account_revert_role_is_ignored(write_config: ConfigWriter, tmp_pa
         synthesize(config, tmp_path / "out").find_resources("AWS::Lambda::Function"), "ChangesWatcher"
     )
     assert json.loads(watcher["Environment"]["Variables"]["OWN_ROLES"]) == [f"{account}/w"]
-
-
-@pytest.mark.parametrize(
-    ("text", "message"),
-    [
-        (
-            '[defaults]\ndeployers = ["arn:aws:sts::111122223333:assumed-role/p/*"]\n' + SHOP,
-            "deployers: not used unless a stack or fleet has watch_events",
-        ),
-        ('[defaults]\ndeployers = ["pipeline"]\n' + SHOP + "watch_events = true\n", "defaults.deployers.0"),
-    ],
-)
-def test_rejects_invalid_or_unused_settings(write_config: ConfigWriter, text: str, message: str) -> None:
-    with pytest.raises(ConfigurationError, match=message.replace(".", r"\.")):
-        load_config(write_config(text))
 
 
 def test_event_rules_exclude_only_ordinary_traffic() -> None:

@@ -7,13 +7,13 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from pydantic import BaseModel, ValidationError
 
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import StackRef
 from driftwarden.fleet.discovery.sources import build_fleet_sources
-from infra.config.models import load_config
+from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack, load_config
 from infra.config.review import iter_warnings, reject_placeholders
-from infra.config.state_file import read_state_file
 from tests.support.paths import ROOT
 
 ConfigWriter = Callable[[str], Path]
@@ -75,7 +75,6 @@ def test_stack_requires_only_name_region_and_source(write_config: ConfigWriter) 
         ),
         ('[defaults]\ntags = { team = "" }\n' + SHOP, 2, "1 to 256"),
         ("[defaults]\napprovals = 0\n" + SHOP, 2, "defaults.approvals"),
-        ("[defaults]\napprover_groups = { leads = [] }\n" + SHOP, 2, "defaults.approver_groups"),
         ('[defaults]\napproval_timeout = "90d"\n' + SHOP, 2, "89d is the maximum"),
         ('[[fleets]]\nname = "all"\nexclude = ["Old"]\n', 3, "fleets.0.exclude: no such setting"),
         (SHOP + 'role_arn = "reader"\n', 5, "expected a role ARN"),
@@ -137,41 +136,45 @@ def test_scanner_role_settings_conflict_with_role_arn(write_config: ConfigWriter
         load_config(path)
 
 
-def test_resource_types_conflict_with_state_file(write_config: ConfigWriter, tmp_path: Path) -> None:
-    (tmp_path / "state.json").write_text('{"resources": {}}')
-    path = write_config(SHOP + 'resource_types = ["AWS::SQS::Queue"]\nstate_file = "state.json"\n')
-    with pytest.raises(ConfigurationError, match="give resource_types or state_file, not both"):
-        load_config(path)
+FLEET = '[[fleets]]\nname = "all"\n'
+REMOVED_SETTINGS = [
+    ("state_file", "state.json", "`resource_types`, and the roles that reverts may pass in `pass_roles`"),
+    ("deployers", ["arn:aws:sts::111122223333:assumed-role/pipeline/*"], "Delete it"),
+    ("alarms", "stack", "each listed stack has two alarms"),
+    ("metrics", "deployment", 'Write "stack" or "none"'),
+    ("outcome_subscriptions", ["dev@example.com"], "Add these recipients to `approval_subscriptions`"),
+    ("approver_groups", {}, "`approvers`, and set their number in `approvals`"),
+    ("chat", True, "every deployment has the chat topic"),
+    ("attribution", False, "scans always look up authors"),
+]
 
 
-def test_state_file_is_relative_to_config(write_config: ConfigWriter, tmp_path: Path) -> None:
-    (tmp_path / "state.json").write_text('{"resources": {}}')
-    watched = load_config(write_config(SHOP + 'state_file = "state.json"\n')).stacks[0]
-    assert watched.state_file == str(tmp_path / "state.json")
+@pytest.mark.parametrize(("name", "value", "advice"), REMOVED_SETTINGS)
+class TestRemovedSetting:
+    @pytest.mark.parametrize(
+        ("key", "table"), [("stacks.0", SHOP), ("fleets.0", FLEET), ("defaults", f"{SHOP}[defaults]\n")]
+    )
+    def test_file_gets_advice_at_its_line(
+        self, write_config: ConfigWriter, key: str, table: str, name: str, value: object, advice: str
+    ) -> None:
+        with pytest.raises(ConfigurationError) as raised:
+            load_config(write_config(f"{table}{name} = {json.dumps(value)}\n"))
+        (error,) = raised.value.lines
+        assert f":{len(table.splitlines()) + 1}: {key}.{name}: " in error
+        assert "was removed" in error
+        assert advice in error
+
+    @pytest.mark.parametrize("model", [DeploymentDefaults, WatchedStack, ScheduledFleet])
+    def test_library_gets_advice(self, model: type[BaseModel], name: str, value: object, advice: str) -> None:
+        with pytest.raises(ValidationError) as raised:
+            model(**{name: value})
+        assert advice in str(raised.value)
 
 
-@pytest.mark.parametrize("content", [None, "not json", "[]", "{}", '{"resources": 1}'])
-def test_rejects_invalid_state_file(write_config: ConfigWriter, tmp_path: Path, content: str | None) -> None:
-    if content is not None:
-        (tmp_path / "state.json").write_text(content)
-    path = write_config(SHOP + 'state_file = "state.json"\n')
-    problem = "No such file" if content is None else "is not a state record"
-    with pytest.raises(ConfigurationError, match=rf":5: stacks\.0\.state_file: .*{problem}"):
-        load_config(path)
-
-
-def test_state_file_summary_skips_malformed_entries(tmp_path: Path) -> None:
-    rows = {
-        "Queue": {"resourceType": "AWS::SQS::Queue", "physicalId": "q"},
-        "Limit": {"resourceType": "AWS::SSM::Parameter", "physicalId": "/shop/limit"},
-        "Broken": "text",
-        "NoType": {"physicalId": "x"},
-    }
-    path = tmp_path / "state.json"
-    path.write_text(json.dumps({"version": 8, "resources": rows}))
-    actual = read_state_file(path)
-    assert actual.types == ("AWS::SQS::Queue", "AWS::SSM::Parameter")
-    assert actual.parameters == ("/shop/limit",)
+def test_each_removed_setting_of_a_table_is_named(write_config: ConfigWriter) -> None:
+    with pytest.raises(ConfigurationError) as raised:
+        load_config(write_config(f"{SHOP}chat = true\nattribution = true\n"))
+    assert [line.split(": ")[1] for line in raised.value.lines] == ["stacks.0.chat", "stacks.0.attribution"]
 
 
 def test_placeholders_are_named_by_setting(write_config: ConfigWriter) -> None:
@@ -205,20 +208,23 @@ def test_own_stacks_can_be_watched_but_not_reverted(write_config: Callable[[str]
         load_config(write_config(f"{table}revert = true"))
 
 
-FLEET = '[[fleets]]\nname = "all"\n'
 KEY = "arn:aws:kms:eu-central-1:111122223333:key/state"
 
 
 @pytest.mark.parametrize(
     ("defaults", "table", "expected"),
     [
-        ("", FLEET, {"attribution": True, "revert": False, "source": None}),
+        ("", FLEET, {"revert": False, "source": None}),
         (
             'source = "cloudformation"\nrevert = true',
             WITHOUT_SOURCE,
             {"source": "cloudformation", "revert": True},
         ),
-        ('chat = true\ntimezone = "CET"', FLEET + 'timezone = "UTC"', {"chat": True, "timezone": "UTC"}),
+        (
+            'security_hub = true\ntimezone = "CET"',
+            FLEET + 'timezone = "UTC"',
+            {"security_hub": True, "timezone": "UTC"},
+        ),
         (
             'source = "cloudformation"\nrevert = true',
             WITHOUT_SOURCE.replace("Shop", "Driftwarden"),

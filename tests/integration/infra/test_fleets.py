@@ -174,7 +174,7 @@ def test_settings_of_many_fleets_reach_the_function_through_a_layer(
     app = cdk.App(outdir=str(tmp_path))
     code, python = lambda_.Code.from_inline("pass"), lambda_.Runtime.PYTHON_3_12
     function = lambda_.Function(cdk.Stack(app, "Stack"), "F", code=code, handler="a.b", runtime=python)
-    tables = [ScheduledFleet(name=f"fleet-{number}", chat=True) for number in range(40)]
+    tables = [ScheduledFleet(name=f"fleet-{number}") for number in range(40)]
     add_fleet_settings(function, tables, DeploymentDefaults())
     app.synth()
     (layer,) = tmp_path.glob("asset.*/python")

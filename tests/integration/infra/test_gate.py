@@ -18,7 +18,6 @@ from driftwarden.remediation.permissions.actions import (
     list_removal_actions,
     list_write_actions,
 )
-from driftwarden.remediation.permissions.write_permissions import is_read_action
 from driftwarden.state.cloudformation.api import STACK_READ_ACTIONS
 from infra.approval.definitions import (
     WorkflowTargets,
@@ -190,69 +189,6 @@ class TestRoles:
             "lambda.amazonaws.com",
             "s3.amazonaws.com",
         }
-
-    def test_pass_role_uses_state_file_roles(
-        self, write_config: Callable[[str], Path], tmp_path: Path
-    ) -> None:
-        given = "arn:aws:iam::111122223333:role/service/given"
-        rows = {
-            "Role": {"resourceType": "AWS::IAM::Role", "physicalId": "shop-worker"},
-            "Work": {
-                "resourceType": "AWS::Lambda::Function",
-                "physicalId": "f",
-                "properties": {"Role": given},
-            },
-        }
-        (tmp_path / "state.json").write_text(json.dumps({"resources": rows}))
-        config = write_config(
-            f'{SHOP}revert = true\nstate_file = "state.json"\nextra_write_actions = ["iam:PassRole"]\n'
-        )
-        policy = synthesize(config, tmp_path / "out").get_allow_statements("GateWriter")
-        (pass_role,) = (s for s in policy if s["Action"] == "iam:PassRole")
-        assert given in pass_role["Resource"]
-        assert "role/shop-worker" in json.dumps(pass_role["Resource"])
-        assert len(pass_role["Resource"]) == 2
-        assert pass_role["Condition"] == {
-            "StringEquals": {"iam:PassedToService": ["ec2.amazonaws.com", "lambda.amazonaws.com"]}
-        }
-
-    def test_state_file_scopes_writes_to_resources(
-        self, write_config: Callable[[str], Path], tmp_path: Path
-    ) -> None:
-        rows = {
-            "Orders": {
-                "resourceType": "AWS::SQS::Queue",
-                "physicalId": "https://sqs.us-east-1.amazonaws.com/1/orders",
-                "properties": {},
-            },
-            "Worker": {
-                "resourceType": "AWS::Lambda::Function",
-                "physicalId": "shop-worker",
-                "properties": {},
-            },
-            "Jobs": {
-                "resourceType": "AWS::IAM::Role",
-                "physicalId": "shop-jobs",
-                "properties": {"Path": "/shop/"},
-            },
-        }
-        body = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": rows}
-        (tmp_path / "state.json").write_text(json.dumps(body))
-        config = write_config(f'{SHOP}revert = true\nstate_file = "state.json"\n')
-        policy = synthesize(config, tmp_path / "out").get_allow_statements("GateWriter")
-        resources = {
-            action: json.dumps(statement["Resource"])
-            for statement in policy
-            if statement["Effect"] == "Allow"
-            for action in to_list(statement["Action"])
-        }
-        assert ":orders" in resources["sqs:SetQueueAttributes"]
-        assert ":function:shop-worker" in resources["lambda:UpdateFunctionConfiguration"]
-        assert ":role/shop/shop-jobs" in resources["iam:UpdateAssumeRolePolicy"]
-        unscoped = {
-            action for action, arns in resources.items() if arns == '"*"' and not is_read_action(action)
-        }
-        assert unscoped <= {*CLOUD_CONTROL_WRITES, *list_removal_actions(["AWS::Lambda::Function"])}
 
     @pytest.mark.parametrize(
         ("kind", "exempt"),
@@ -662,26 +598,18 @@ class TestConfiguration:
         own = [{"Name": "deployment", "Value": "Driftwarden"}]
         assert dimensions["ApprovalsWanted"] == dimensions["CallsRefused"] == own
 
-    def test_approval_and_outcome_subscriptions_and_chat(
+    def test_requests_go_to_chat_and_to_the_subscribers_of_alerts(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
-        setting = 'outcome_subscriptions = ["ops@example.com", "dev@example.com"]'
-        text = f'[defaults]\nalert_subscriptions = ["ops@example.com"]\n{setting}\n{SHOP}revert = true\n'
-        assembly = synthesize(write_config(f"{text}chat = true\n"), tmp_path / "out")
+        text = f'[defaults]\nalert_subscriptions = ["ops@example.com"]\n{SHOP}revert = true\n'
+        assembly = synthesize(write_config(text), tmp_path / "out")
         functions = assembly.find_resources("AWS::Lambda::Function")
         (variables,) = (f["Environment"]["Variables"] for k, f in functions.items() if "GateRequester" in k)
-        assert list(json.loads(variables["REVERTIBLE_STACKS"]).values()) == [{"chat": True}]
         allowed = assembly.get_allow_statements("GateRequester")
         assert "sns:Publish" in collect_actions(
             [s for s in allowed if s["Resource"] == variables["CHAT_TOPIC_ARN"]]
         )
         subscribed = assembly.find_resources("AWS::SNS::Subscription")
-        (requester,) = (s for s in subscribed.values() if s["Endpoint"] == "dev@example.com")
-        assert requester["TopicArn"] == variables["OUTCOMES_TOPIC_ARN"] != variables["APPROVALS_TOPIC_ARN"]
-        topic = assembly.find_resources("AWS::SNS::Topic")[requester["TopicArn"]["Ref"]]
-        assert topic["TopicName"] == "Driftwarden-outcomes"
-        on_topic = [s for s in allowed if requester["TopicArn"]["Ref"] in json.dumps(s["Resource"])]
-        assert collect_actions(on_topic) == {"sns:Publish"}
         assert not [s for s in subscribed.values() if "FilterPolicy" in s]
         assert [key[:4] for key, s in subscribed.items() if s["Endpoint"] == "ops@example.com"] == [
             "Aler",

@@ -116,19 +116,15 @@ def test_cross_account_scanner_only_assumes_role(example: SynthesizedApp) -> Non
 
 
 def test_state_reads_cover_only_state_and_locks(write_config: Callable[[str], Path], tmp_path: Path) -> None:
-    state = {"resources": {"Limit": {"resourceType": "AWS::SSM::Parameter", "physicalId": "/shop/limit"}}}
-    (tmp_path / "state.json").write_text(json.dumps(state))
     config = write_config(
         '[defaults]\nstate_bucket = "state-of-things"\nstate_prefix = "team/cdkd"\n'
-        '[[stacks]]\nsource = "cdkd"\nname = "Shop~Queues"\nregion = "us-east-1"\nstate_file = "state.json"\n'
+        '[[stacks]]\nsource = "cdkd"\nname = "Shop~Queues"\nregion = "us-east-1"\n'
     )
     policy = synthesize(config, tmp_path / "out").get_scanner_statements("Shop")
     records = [json.dumps(r) for r in find_statement(policy, "ReadState")["Resource"]]
     for number, name in enumerate(("*/lock.json", "*/state.json", "_driftwarden/*")):
         actual = [f"state-of-things/team/cdkd/{name}" in record for record in sorted(records)]
         assert actual == [location == number for location in range(3)]
-    parameters = json.dumps(find_statement(policy, "ReadOwnParameters")["Resource"])
-    assert ":parameter/shop/limit" in parameters
 
 
 def test_writes_are_limited_to_own_stack_keys(example: SynthesizedApp) -> None:
@@ -210,9 +206,6 @@ def test_sink_permissions_are_opt_in_and_scoped(
     assert "/default" in hub
     assert ":event-bus/default" in bus
     assert "-chat" in topics
-    assert "-chat" not in json.dumps(
-        find_statement(example.get_scanner_statements("Billing"), "PublishAlerts")["Resource"]
-    )
 
 
 @pytest.mark.parametrize("stack", STACKS)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, cast
@@ -270,7 +271,7 @@ def test_many_hourly_stacks_start_at_different_minutes(
     assert set(map(compute_scan_interval, stacks)) == {75}
 
 
-def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path], tmp_path: Path) -> None:
+def test_monitoring_without_metrics(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     stacks = "".join(
         f'[[stacks]]\nsource = "cdkd"\nname = "{name}"\nregion = "{region}"\n'
         for name in ("A", "B", "C")
@@ -278,21 +279,20 @@ def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path]
     )
     settings = 'heartbeat_url = "https://switch.test/a"\n'
     settings += 'alert_subscriptions = ["a@example.com"]\nalarm_subscriptions = ["b@example.com"]'
-    config = write_config(f'[defaults]\nmetrics = "deployment"\nalarms = "deployment"\n{settings}\n{stacks}')
+    config = write_config(f"[defaults]\n{settings}\n{stacks}")
     assembly = synthesize(config, tmp_path / "out")
     alarms = assembly.find_resources("AWS::CloudWatch::Alarm")
-    assert sorted(a["MetricName"] for a in alarms.values()) == [
-        "AlertsWithoutSubscriber",
-        "ApproximateNumberOfMessagesVisible",
-        "Errors",
-        "Invocations",
-        "NumberOfNotificationsFailed",
-        "NumberOfNotificationsFailed",
-        "ScanSeconds",
-        "ScanSeconds",
-    ]
+    # Each of the six scanners has two alarms, and so has the digest function.
+    assert Counter(alarm["MetricName"] for alarm in alarms.values()) == {
+        "AlertsWithoutSubscriber": 1,
+        "ApproximateNumberOfMessagesVisible": 1,
+        "Errors": 7,
+        "Invocations": 7,
+        "NumberOfNotificationsFailed": 3,
+    }
     functions = [f for key, f in assembly.find_resources("AWS::Lambda::Function").items() if "Scan" in key]
-    assert {f["Environment"]["Variables"]["METRICS"] for f in functions} == {"deployment"}
+    assert {f["Environment"]["Variables"]["METRICS"] for f in functions} == {"none"}
+    assert not assembly.find_resources("AWS::CloudWatch::Dashboard")
     assert all("CONTROL_BUCKET" in f["Environment"]["Variables"] for f in functions), "it has the reminders"
     assert {f["Environment"]["Variables"]["HEARTBEAT_URL"] for f in functions} == {"https://switch.test/a"}
     subscriptions = assembly.find_resources("AWS::SNS::Subscription").values()

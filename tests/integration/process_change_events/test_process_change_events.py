@@ -22,8 +22,6 @@ from tests.support.handlers.change_events import (
 )
 from tests.support.handlers.scanner import ScannerHarness
 
-PIPELINE = f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/*"
-
 
 @pytest.fixture
 def changes(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
@@ -42,9 +40,7 @@ def test_write_starts_scan_of_resource(changes: ChangeEventHarness) -> None:
                 "stack": "Shop",
                 "region": "us-east-1",
                 "postponed": 0,
-                "touched": [
-                    {"logicalId": "Orders", "at": "2026-03-01T10:00:00Z", "deployer": False, "event": ANY}
-                ],
+                "touched": [{"logicalId": "Orders", "at": "2026-03-01T10:00:00Z", "event": ANY}],
             },
         )
     ]
@@ -141,29 +137,17 @@ def test_index_of_wrong_stack_is_ignored(changes: ChangeEventHarness) -> None:
     assert [function for function, _ in changes.started] == [f"{SCANNER}Billing"]
 
 
-def test_deployment_is_flagged_and_own_revert_ignored(
+def test_deploy_is_scanned_and_own_revert_ignored(
     changes: ChangeEventHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     writer = f"arn:aws:iam::{ACCOUNT}:role/Driftwarden-GateWriterRole-1X"
-    monkeypatch.setenv("DEPLOYERS", json.dumps([PIPELINE]))
     monkeypatch.setenv("OWN_ROLES", json.dumps([writer]))
     deploy = {"type": "AssumedRole", "arn": f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/run-7"}
     revert = {"type": "AssumedRole", "sessionContext": {"sessionIssuer": {"arn": writer}}}
     changes.send(
         make_write_event("orders", userIdentity=deploy), make_write_event("retry", userIdentity=revert)
     )
-    assert [(entry["logicalId"], entry["deployer"]) for entry in changes.get_scanned_writes()] == [
-        ("Orders", True)
-    ]
-
-
-def test_deployment_does_not_hide_manual_write(
-    changes: ChangeEventHarness, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("DEPLOYERS", json.dumps([PIPELINE]))
-    deploy = {"type": "AssumedRole", "arn": f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/run-7"}
-    changes.send(make_write_event(), make_write_event(at="2026-03-01T10:05:00Z", userIdentity=deploy))
-    assert [entry["deployer"] for entry in changes.get_scanned_writes()] == [False, True]
+    assert [entry["logicalId"] for entry in changes.get_scanned_writes()] == ["Orders"]
 
 
 def test_postponed_scan_merges_with_new_writes(changes: ChangeEventHarness) -> None:

@@ -65,7 +65,7 @@ class TestListedStack:
     @pytest.mark.parametrize(
         "event",
         [
-            SHOP | {"touched": [{"logicalId": "Queue", "at": "2026-01-01T00:00:00Z", "deployer": True}]},
+            SHOP | {"touched": [{"logicalId": "Queue", "at": "2026-01-01T00:00:00Z"}]},
             SHOP | {"scheduledTime": "2026-01-01T00:00:00Z"},
             SHOP | {"services": ["sqs.amazonaws.com"]},
             SHOP | {"postponed": 3},

@@ -170,25 +170,10 @@ class TestDuringADeploy:
 
 
 class TestDeploymentWrites:
-    def test_deployer_write_before_state_is_ignored(self, shop: PartialScanStack) -> None:
-        before = datetime.now(UTC) - timedelta(minutes=3)
-        shop.edit("Orders")
-        response = shop.scan(make_write("Orders", before, deployer=True))
-        assert "made by the last deploy" in response["skipped"]
-        assert shop.list_postponed() == []
-
-    def test_deployer_write_after_state_is_scanned(self, shop: PartialScanStack) -> None:
-        shop.edit("Orders")
-        after = datetime.now(UTC) + timedelta(minutes=3)
-        assert shop.scan(make_write("Orders", after, deployer=True))["exitStatus"] == 1
-
-    def test_write_by_other_principal_is_scanned(self, shop: PartialScanStack) -> None:
+    def test_write_before_the_last_deploy_is_scanned(self, shop: PartialScanStack) -> None:
         shop.edit("Orders")
         before = datetime.now(UTC) - timedelta(minutes=3)
-        assert (
-            shop.scan(make_write("Orders", before), make_write("Orders", before, deployer=True))["exitStatus"]
-            == 1
-        )
+        assert shop.scan(make_write("Orders", before))["exitStatus"] == 1
 
 
 def test_unknown_logical_ids_are_skipped(shop: PartialScanStack) -> None:

@@ -69,23 +69,17 @@ class TestCompletedScan:
         (record,) = harness.metrics()
         assert (record["account"], harness.report(response["report"])["account"]) == ("444455556666",) * 2
 
-    @pytest.mark.parametrize(
-        ("mode", "dimensions"), [("deployment", [["account", "region"]]), ("none", None)]
-    )
-    def test_metrics_setting_reduces_dimensions(
+    def test_metrics_can_be_turned_off(
         self,
         harness: ScannerHarness,
         event: dict[str, Any],
         stub_scan: Factory,
         monkeypatch: pytest.MonkeyPatch,
-        mode: str,
-        dimensions: Any,
     ) -> None:
-        monkeypatch.setenv("METRICS", mode)
+        monkeypatch.setenv("METRICS", "none")
         stub_scan(DRIFTED)
         harness.invoke(event)
-        emitted = [record["_aws"]["CloudWatchMetrics"][0]["Dimensions"] for record in harness.metrics()]
-        assert emitted == ([dimensions] if dimensions else [])
+        assert harness.metrics() == []
 
     def test_metrics_omit_service_dimension(
         self,

@@ -168,7 +168,7 @@ class TestScanner:
     def test_digest(
         self, planted: LeakHarness, assert_no_leaks: Check, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        settings = {"stacks": {f"123456789012/us-east-1/{STACK}": True}, "owners": []}
+        settings = {"stacks": [f"123456789012/us-east-1/{STACK}"], "owners": []}
         monkeypatch.setenv("DIGEST_SETTINGS", json.dumps(settings))
         planted.run_scanner()
         outputs = planted.run_digest()

@@ -188,16 +188,16 @@ def test_only_members_of_a_fleet_are_listed(shop: WatchedStack, field: str, coun
     member = {"account": ACCOUNT, "region": "us-east-1", "stack": "Shop", "roleArn": "", "statePrefix": ""}
     shop.objects[INVENTORY] = json.dumps({"fleet": "all", field: [member]}).encode()
 
-    assert len(run_digest(shop, DAYS[0], DIGEST_FLEETS='{"all": false, "new": false}')) == count
+    assert len(run_digest(shop, DAYS[0], DIGEST_FLEETS='["all", "new"]')) == count
 
 
-def test_nested_stack_has_the_chat_setting_of_its_listed_parent(shop: WatchedStack) -> None:
+def test_nested_stack_of_a_listed_one_is_watched(shop: WatchedStack) -> None:
     shop.objects[HISTORY.replace("Shop", "Shop~Queues")] = b"{"
-    settings = json.dumps({"stacks": {f"{ACCOUNT}/us-east-1/Shop": False}, "owners": []})
+    settings = json.dumps({"stacks": [f"{ACCOUNT}/us-east-1/Shop"], "owners": []})
 
-    (digest,) = run_digest(shop, DAYS[0], DIGEST_SETTINGS=settings, CHAT_TOPIC_ARN=CHAT)
+    (digest,) = run_digest(shop, DAYS[0], DIGEST_SETTINGS=settings)
 
-    assert digest["topic"] == "alerts"
+    assert "Shop~Queues" in digest["text"]
 
 
 def test_destroyed_stack_is_not_listed(shop: WatchedStack) -> None:
@@ -210,7 +210,7 @@ def test_destroyed_stack_is_not_listed(shop: WatchedStack) -> None:
 
 def test_owners_without_a_topic_share_one_digest(shop: WatchedStack) -> None:
     enqueue(*(build_change(stack=owner, owner=owner) for owner in ("web", "data", "ops")))
-    settings = json.dumps({"stacks": {}, "owners": ["web"]})
+    settings = json.dumps({"stacks": [], "owners": ["web"]})
 
     web, chat, shared = run_digest(
         shop, DAYS[0], DIGEST_SETTINGS=settings, OWNER_TOPICS="of-", CHAT_TOPIC_ARN=CHAT
@@ -224,7 +224,7 @@ def test_owners_without_a_topic_share_one_digest(shop: WatchedStack) -> None:
 def test_waiting_changes_of_a_removed_owner_go_to_the_shared_topic(shop: WatchedStack) -> None:
     enqueue(build_change(stack="Web", owner="web"), build_change(stack="Billing"))
     shop.empty_topics = {"of-web"}
-    settings = json.dumps({"stacks": {}, "owners": ["web"]})
+    settings = json.dumps({"stacks": [], "owners": ["web"]})
     assert len(run_digest(shop, DAYS[0], DIGEST_SETTINGS=settings, OWNER_TOPICS="of-")) == 1
 
     (digest,) = run_digest(shop, DAYS[1])
@@ -242,20 +242,6 @@ def test_change_goes_to_the_topic_of_its_alert(shop: WatchedStack) -> None:
     (digest,) = run_digest(shop, DAYS[0], OWNER_TOPICS="of-")
 
     assert digest["topic"] == "alerts"
-
-
-@pytest.mark.parametrize("topics", [["alerts"], ["alerts", "chat"]])
-def test_change_of_an_unwatched_stack_goes_to_chat_only_if_its_alerts_did(
-    shop: WatchedStack, monkeypatch: pytest.MonkeyPatch, topics: list[str]
-) -> None:
-    if "chat" in topics:
-        monkeypatch.setenv("CHAT_TOPIC_ARN", CHAT)
-    for timeout in (30, 60, 90):
-        shop.live["Queue"] = timeout
-        scan(shop)
-    del shop.objects[HISTORY]
-
-    assert [digest["topic"] for digest in run_digest(shop, CHAT_TOPIC_ARN=CHAT)] == topics
 
 
 def test_change_after_the_digest_waits_for_the_next_day(shop: WatchedStack) -> None:

@@ -27,7 +27,6 @@ def load_environment(tables: Any, scanned: Sequence[StackId] = ()) -> RevertEnvi
             "WRITER_ROLE_ARN": "writer",
             "FLEET_READER_ARN": "fleet-reader",
             "FLEET_WRITER_ARN": "fleet-writer",
-            "CHAT_TOPIC_ARN": "chat",
             "REVERTIBLE_STACKS": json.dumps(tables),
         }
     )

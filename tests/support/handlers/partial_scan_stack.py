@@ -70,8 +70,8 @@ class PartialScanStack:
         return [{}] * int(response["Attributes"]["ApproximateNumberOfMessagesDelayed"])
 
 
-def make_write(name: str, at: datetime = LATER, *, deployer: bool = False) -> dict[str, Any]:
-    return {"logicalId": name, "at": at.isoformat(), "deployer": deployer}
+def make_write(name: str, at: datetime = LATER) -> dict[str, Any]:
+    return {"logicalId": name, "at": at.isoformat()}
 
 
 @pytest.fixture

@@ -88,7 +88,6 @@ def build_change(number: int = 0, **fields: Any) -> QueuedChange:
 
 
 def _build_settings(objects: dict[str, bytes], variables: dict[str, str]) -> dict[str, str]:
-    uses_chat = bool(variables.get("CHAT_TOPIC_ARN"))
     fleets = [key.split("/")[1] for key in objects if re.fullmatch(r"fleets/[^/]+/inventory\.json", key)]
     stacks = []
     if not fleets:
@@ -100,6 +99,6 @@ def _build_settings(objects: dict[str, bytes], variables: dict[str, str]) -> dic
         clients = get_default_clients()
         owners = [name for name in map(bytes.decode, names) if has_owner_topic(clients, topic, prefix, name)]
     return {
-        "DIGEST_FLEETS": json.dumps(dict.fromkeys(fleets, uses_chat)),
-        "DIGEST_SETTINGS": json.dumps({"stacks": dict.fromkeys(stacks, uses_chat), "owners": owners}),
+        "DIGEST_FLEETS": json.dumps(fleets),
+        "DIGEST_SETTINGS": json.dumps({"stacks": stacks, "owners": owners}),
     }

@@ -15,7 +15,7 @@ from driftwarden.cli.commands.doctor.run import run_checks
 from tests.support.cli.doctor import INBOX, TOPICS, create_stack, get_subscription
 from tests.support.cli.stacks import CliRunner
 
-OUTPUT_TOPICS = ("Alerts", "Urgent", "Chat", "Alarms", "Approvals", "Outcomes")
+OUTPUT_TOPICS = ("Alerts", "Urgent", "Chat", "Alarms", "Approvals")
 OWN_TOPICS = (*OUTPUT_TOPICS, "Driftwarden-alerts-shop")
 APPLICATION_TOPIC = "Orders"
 
@@ -94,6 +94,10 @@ class TestSubscriptions:
     def test_warns_about_an_unreadable_filter_and_continues(self) -> None:
         checks = get_checks(make_failing_clients("GetSubscriptionAttributes", "AuthorizationError"))
         assert [checks[f"subscriptions to {name}"].status for name in ("alerts", "alarms")] == ["warn", "ok"]
+
+    def test_chat_topic_needs_no_subscriber(self) -> None:
+        boto3.client("sns").unsubscribe(SubscriptionArn=get_subscription("Chat"))
+        assert get_checks()["subscriptions to chat"].status == "ok"
 
     def test_urgent_topic_needs_no_subscriber(self) -> None:
         boto3.client("sns").unsubscribe(SubscriptionArn=get_subscription("Urgent"))

@@ -42,10 +42,8 @@ def make_federated_user(name: str, by: str) -> dict[str, Any]:
     return {"type": "FederatedUser", "arn": f"{arn}/{name}", "sessionContext": context}
 
 
-DEFAULT_POLICY = ApproverPolicy(groups={})
-PERSONAL_POLICY = ApproverPolicy(
-    groups={}, personal_identities=[f"{STS}/Ops/*", f"{STS}/Leads/*", f"{IAM}:user/robot"]
-)
+DEFAULT_POLICY = ApproverPolicy()
+PERSONAL_POLICY = ApproverPolicy(personal_identities=[f"{STS}/Ops/*", f"{STS}/Leads/*", f"{IAM}:user/robot"])
 
 
 def check(policy: ApproverPolicy, first: dict[str, Any], *others: dict[str, Any]) -> None:
@@ -220,23 +218,13 @@ def test_renamed_user_is_the_same_person(kind: str) -> None:
         check(DEFAULT_POLICY, make("ann", "1"), make("bob", "1"))
 
 
-GROUP_POLICY = ApproverPolicy(groups={"ops": [f"{IAM}:user/bob"], "security": [f"{IAM}:user/eve"]})
+def test_two_people_can_approve() -> None:
+    check(DEFAULT_POLICY, make_user("ann"), make_user("bob"), make_user("eve"))
 
 
-def test_one_approver_of_each_group_is_enough() -> None:
-    check(GROUP_POLICY, make_user("ann"), make_user("bob"), make_user("eve"))
-
-
-@table(
-    "approvers, message",
-    {
-        "one person twice": (["bob", "bob"], "so they count once"),
-        "a group is missing": (["bob", "joe"], "missing from: security"),
-    },
-)
-def test_several_approvals_are_refused(approvers: list[str], message: str) -> None:
-    with pytest.raises(NotAllowed, match=message):
-        check(GROUP_POLICY, make_user("ann"), *map(make_user, approvers))
+def test_one_person_cannot_approve_twice() -> None:
+    with pytest.raises(NotAllowed, match="so they count once"):
+        check(DEFAULT_POLICY, make_user("ann"), make_user("bob"), make_user("bob"))
 
 
 def test_federated_user_without_an_issuer_arn_is_not_an_individual() -> None:

@@ -8,7 +8,7 @@ from typing import Any
 from unittest.mock import Mock, patch
 
 from driftwarden.gate.iam.pass_role import list_service_principals
-from driftwarden.gate.iam.permission_check import RevertGrants, check_access, hash_physical_id
+from driftwarden.gate.iam.permission_check import RevertGrants, check_access
 from driftwarden.remediation.permissions.required_access import Access
 from tests.support.scanners import make_record
 from tests.support.tables import table
@@ -85,17 +85,14 @@ def test_administrative_role(kind: str, passed: set[str], live: dict[str, Any], 
 
 
 @table(
-    "known_ids, possible, count",
+    "possible, count",
     {
-        "no doubt": ([], NO_ACCESS, 0),
-        "action that may be needed": ([], Access({"kms:CreateGrant"}, set()), 1),
-        "in the state file": (["it"], NO_ACCESS, 0),
-        "newer than the state file": (["other"], NO_ACCESS, 1),
+        "no doubt": (NO_ACCESS, 0),
+        "action that may be needed": (Access({"kms:CreateGrant"}, set()), 1),
     },
 )
-def test_possible_denial_is_a_warning(known_ids: list[str], possible: Access, count: int) -> None:
-    grants = replace(GRANTS, resource_hashes=tuple(map(hash_physical_id, known_ids)))
-    refusal, warnings = check(grants, FUNCTION, NO_ACCESS, possible)
+def test_possible_denial_is_a_warning(possible: Access, count: int) -> None:
+    refusal, warnings = check(GRANTS, FUNCTION, NO_ACCESS, possible)
     assert (refusal, len(warnings)) == ("", count)
 
 

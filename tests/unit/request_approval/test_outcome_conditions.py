@@ -110,13 +110,3 @@ def test_planner_masks_the_reason(review: Any, reason: str) -> None:
 def test_error_of_a_function_shows_its_message() -> None:
     assert format_execution_error({"Error": "Failure", "Cause": '{"errorMessage": "why"}'}) == "Failure: why"
     assert format_execution_error(None) is None
-
-
-@table(
-    "topic, topics", {"configured": ("outcomes", ["approvals", "outcomes"]), "none": (None, ["approvals"])}
-)
-def test_outcomes_topic(monkeypatch: pytest.MonkeyPatch, topic: str | None, topics: list[str]) -> None:
-    published: list[str] = []
-    monkeypatch.setattr(outcomes, "publish_notification", lambda _, arn, __: published.append(arn))
-    outcomes.publish_progress(Mock(approvals_topic_arn="approvals", outcomes_topic_arn=topic), Mock())
-    assert published == topics

@@ -111,8 +111,3 @@ def test_exclusion_applies_only_to_fleets(monkeypatch: pytest.MonkeyPatch) -> No
 def test_state_location(tables: Any, settings: Any) -> None:
     found = load_environment(tables).get_revertible_stack(CDKD)
     assert (found.state_bucket, found.state_prefix, found.undeclared) == settings
-
-
-@table("table_fields, topic", {"chat": ({"chat": True}, "chat"), "no chat": ({}, None)})
-def test_chat_topic(table_fields: Any, topic: str | None) -> None:
-    assert load_environment({LISTED: table_fields}).get_chat_topic(SHOP) == topic

@@ -176,7 +176,6 @@ SQS, SNS = "sqs.amazonaws.com", "sns.amazonaws.com"
         "service": ({"services": [SQS]}, ["Queue"], {SQS}),
         "event": (EVENT, ["Queue"], set()),
         "edit before the deploy": ({"touched": [WRITE | {"at": ago(hours=2)}]}, ["Queue"], set()),
-        "later write of the deployer": ({"touched": [WRITE | {"deployer": True}]}, ["Queue"], set()),
     },
 )
 def test_selection(fields: Any, selected: list[str], services: set[str]) -> None:
@@ -187,10 +186,9 @@ def test_selection(fields: Any, selected: list[str], services: set[str]) -> None
     )
 
 
-@table("write", {"unknown resource": {"logicalId": "Gone"}, "deploy": {"deployer": True, "at": ago(hours=2)}})
-def test_write_needs_no_scan(write: Any) -> None:
+def test_write_to_an_unknown_resource_needs_no_scan() -> None:
     with pytest.raises(ScanSkipped):
-        select_resources(make_event(touched=[WRITE | write]), STATE)
+        select_resources(make_event(touched=[WRITE | {"logicalId": "Gone"}]), STATE)
 
 
 ROLE_DENIED = {"error": ScanFailure.model_validate({"class": "RoleNotAssumed", "message": "Denied."})}

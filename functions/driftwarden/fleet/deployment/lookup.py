@@ -46,14 +46,12 @@ class ScanTarget(BaseModel):
         arn: The Lambda function or state machine that the schedule starts.
         manual_arn: The alias or state machine that responders may start instead.
         interval_minutes: Longest time between two scheduled scans.
-        uses_event_history: Whether attribution or four-eyes approval calls cloudtrail:LookupEvents.
     """
 
     name: str
     arn: str
     manual_arn: str
     interval_minutes: int
-    uses_event_history: bool = False
 
 
 class StackScanTarget(ScanTarget):

@@ -6,13 +6,9 @@ policies, permissions boundaries or resource policies.
 
 from __future__ import annotations
 
-import hashlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Annotated
-
-from pydantic import Field
 
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.installation import Installation, get_installation
@@ -34,15 +30,13 @@ class RevertGrants:
 
     Attributes:
         extra_actions: The configured `extra_write_actions`.
-        resource_types: The types from `resource_types` or `state_file`.
-        resource_hashes: `hash_physical_id` of each resource in `state_file`.
-        pass_roles: ARNs or names of the roles that may be passed.
+        resource_types: The configured `resource_types`.
+        pass_roles: ARNs of the roles that may be passed.
         pass_roles_to: Service principals that roles may be passed to.
     """
 
     extra_actions: tuple[str, ...] = ()
     resource_types: tuple[str, ...] = ()
-    resource_hashes: Annotated[tuple[str, ...], Field(alias="resourceDigests")] = ()
     pass_roles: tuple[str, ...] = ()
     pass_roles_to: tuple[str, ...] = ()
 
@@ -60,11 +54,6 @@ class RevertGrants:
     def find_missing(self, actions: set[str]) -> set[str]:
         """Return those of `actions` that are not allowed."""
         return {action for action in actions if action.lower() not in self.actions}
-
-
-def hash_physical_id(physical_id: str) -> str:
-    """Return a short hash that identifies a resource within its stack."""
-    return hashlib.sha256(physical_id.encode()).hexdigest()[:8]
 
 
 def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[str], str]) -> str:
@@ -92,11 +81,6 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
             update.warnings.append(
                 f"{name}: the revert role may not be allowed to set it; if it is denied, {fix}"
             )
-    if grants.resource_hashes and hash_physical_id(update.record.physical_id) not in grants.resource_hashes:
-        update.warnings.append(
-            "the revert role may not be allowed to make this change, because the resource is newer than "
-            "`state_file`: update that file and redeploy Driftwarden"
-        )
     return ""
 
 

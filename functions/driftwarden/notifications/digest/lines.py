@@ -83,13 +83,11 @@ class Digest:
     Attributes:
         unreadable: A sentence about each object that could not be read.
         parts: The parts of the queue that concern it, including those that it has received.
-        is_covered_by_chat: Whether chat gets all of it too.
     """
 
     lines: dict[LineKey, Line] = field(default_factory=dict)
     unreadable: list[str] = field(default_factory=list)
     parts: set[BatchPart] = field(default_factory=set)
-    is_covered_by_chat: bool = True
 
     @property
     def has_open_findings(self) -> bool:

@@ -33,7 +33,6 @@ class QueuedChange(LenientModel, StackFieldsMixin):
         id: Identifies the change within its stack. A change that was queued twice has the same id.
         seen_at: When a scan saw it.
         owner: The stack's owner, who may have no topic; or "".
-        skips_chat: The stack's alerts do not go to chat. The stack may be gone when the digest is sent.
         authors: Who made it, such as `role Release`. Empty if that is unknown, or the action has no author.
         summary: For `set`, a sentence about the finding. Otherwise, why it ended.
     """
@@ -47,7 +46,6 @@ class QueuedChange(LenientModel, StackFieldsMixin):
     stack: str
     source: SourceKind
     owner: str = ""
-    skips_chat: bool = False
     finding_id: str = ""
     logical_id: str = ""
     resource_type: str = ""

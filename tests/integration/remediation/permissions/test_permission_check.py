@@ -74,12 +74,10 @@ def test_unchanged_role_is_not_passed(sandbox: Sandbox) -> None:
     assert ["roleArn" in request for _, request in sandbox.calls] == [False]
 
 
-def test_type_or_resource_missing_from_the_configuration_is_reported(sandbox: Sandbox) -> None:
+def test_type_missing_from_the_configuration_is_reported(sandbox: Sandbox) -> None:
     edit_state_machine(sandbox, tracingConfiguration={"enabled": True})
     (refusal,) = plan(sandbox, resource_types=("AWS::SQS::Queue",)).refused
     assert '`extra_write_actions = ["states:UpdateStateMachine"]`' in refusal.reason
-    (step,) = plan(sandbox, resource_hashes=("other",)).resources
-    assert "newer than `state_file`" in step.warnings[0]
 
 
 def test_removal_that_the_role_cannot_send_is_not_offered(sandbox: Sandbox) -> None:

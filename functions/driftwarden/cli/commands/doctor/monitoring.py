@@ -16,7 +16,6 @@ from driftwarden.core.deployment_outputs import (
     ALERTS_OUTPUT,
     APPROVALS_OUTPUT,
     CHAT_OUTPUT,
-    OUTCOMES_OUTPUT,
     URGENT_OUTPUT,
 )
 from driftwarden.core.formatting.names import join_names
@@ -36,7 +35,6 @@ _LABEL_BY_OUTPUT: Final = {
     CHAT_OUTPUT: "chat",
     ALARMS_OUTPUT: "alarms",
     APPROVALS_OUTPUT: "approvals",
-    OUTCOMES_OUTPUT: "outcomes",
 }
 
 
@@ -164,7 +162,7 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
 def _check_unsubscribed_topic(deployment: Deployment, name: str, topic: str, *, has_chat: bool) -> Check:
     """A topic without subscribers fails if an alarm or an alert would reach nobody."""
     stack = deployment.main
-    if topic == stack.outputs.get(CHAT_OUTPUT) and stack.is_template:
+    if topic == stack.outputs.get(CHAT_OUTPUT):
         return Check("ok", name, "No chat channel is connected.")
     if topic == stack.outputs.get(URGENT_OUTPUT):
         return Check("ok", name, "No pager is connected.")

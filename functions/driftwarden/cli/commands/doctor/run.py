@@ -108,8 +108,7 @@ def _check_deployment(clients: Clients, name: str, *, send_test: bool) -> Iterat
     yield from check_unwatched(deployment, scanners, fleets)
     yield from catch_errors("digest", check_digest(deployment))
     yield from catch_errors("monitoring", check_monitoring(deployment))
-    if any(target.uses_event_history for target in (*scanners, *fleets)):
-        yield from catch_errors("CloudTrail event history", _check_event_history(clients))
+    yield from catch_errors("CloudTrail event history", _check_event_history(clients))
     if send_test:
         yield from catch_errors("test messages", send_test_messages(deployment))
 

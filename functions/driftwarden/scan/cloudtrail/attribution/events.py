@@ -111,7 +111,6 @@ class ResourceWrite(BaseModel):
 
     logical_id: str = Field(min_length=1, max_length=512)
     at: AwareDatetime = Field(strict=False)
-    deployer: bool = False
     event: WriteEvent | None = None
 
 

@@ -5,9 +5,7 @@ Request parameters can contain secrets, so only the caller, operation and time a
 
 from __future__ import annotations
 
-import fnmatch
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime
 from typing import Any
 
@@ -20,16 +18,8 @@ from driftwarden.scan.cloudtrail.attribution.operations import get_field, is_con
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, hash_mentioned_identifiers
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class KnownPrincipals:
-    """ARN patterns of deployment principals, and the ARNs of Driftwarden's revert roles."""
-
-    deployers: Sequence[str] = ()
-    revert_roles: frozenset[str] = frozenset()
-
-
 def match_writes(
-    record: Mapping[str, Any], stacks: Iterable[ResourceIndex], principals: KnownPrincipals
+    record: Mapping[str, Any], stacks: Iterable[ResourceIndex], revert_roles: Collection[str]
 ) -> list[tuple[ResourceIndex, ResourceWrite]]:
     """Find the indexed resources that a CloudTrail record may have modified.
 
@@ -38,13 +28,13 @@ def match_writes(
     Args:
         record: A CloudTrail record, as in the `detail` of an EventBridge event.
         stacks: The resource indexes of the watched stacks.
-        principals: Identifies the writes of deployments and reverts.
+        revert_roles: The ARNs of Driftwarden's revert roles.
 
     Returns:
         An `(index, write)` pair per resource; none unless the record is a configuration change, and none
         for Driftwarden's own reverts.
     """
-    if not is_configuration_change(record) or _get_issuer_arn(record) in principals.revert_roles:
+    if not is_configuration_change(record) or _get_issuer_arn(record) in revert_roles:
         return []
     at = _get_event_time(record)
     if at is None:
@@ -52,7 +42,6 @@ def match_writes(
 
     names = hash_mentioned_identifiers(get_resource_references(record))
     origin = (record.get("eventSource"), record.get("awsRegion"))
-    by_deployer = _matches_principal(record, principals.deployers)
     event = parse_write_event(record)
 
     matches = []
@@ -67,9 +56,7 @@ def match_writes(
             if resource.is_own_name(names):
                 own_event = event
             # The scanner validates the writes, so that a faulty index fails only its own stack.
-            write = ResourceWrite.model_construct(
-                logical_id=resource.logical_id, at=at, deployer=by_deployer, event=own_event
-            )
+            write = ResourceWrite.model_construct(logical_id=resource.logical_id, at=at, event=own_event)
             matches.append((stack, write))
     return matches
 
@@ -87,8 +74,3 @@ def _get_event_time(record: Mapping[str, Any]) -> datetime | None:
 
 def _get_issuer_arn(record: Mapping[str, Any]) -> str:
     return get_field(record, "userIdentity", "sessionContext", "sessionIssuer", "arn")
-
-
-def _matches_principal(record: Mapping[str, Any], patterns: Sequence[str]) -> bool:
-    arns = (get_field(record, "userIdentity", "arn"), _get_issuer_arn(record))
-    return any(arn and fnmatch.fnmatchcase(arn, pattern) for arn in arns for pattern in patterns)

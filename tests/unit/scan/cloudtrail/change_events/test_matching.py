@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.scan.cloudtrail.change_events.matching import KnownPrincipals, match_writes
+from driftwarden.scan.cloudtrail.change_events.matching import match_writes
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, build_resource_index
 
 ACCOUNT = "111122223333"
@@ -80,10 +80,8 @@ def make_record(source: str, parameters: Any, **more: Any) -> dict[str, Any]:
     }
 
 
-def match_ids(
-    index: ResourceIndex, event: dict[str, Any], principals: KnownPrincipals | None = None
-) -> set[str]:
-    return {write.logical_id for _, write in match_writes(event, [index], principals or KnownPrincipals())}
+def match_ids(index: ResourceIndex, event: dict[str, Any], revert_roles: tuple[str, ...] = ()) -> set[str]:
+    return {write.logical_id for _, write in match_writes(event, [index], revert_roles)}
 
 
 @pytest.mark.parametrize(
@@ -138,7 +136,7 @@ def test_event_matches_without_repeating_the_physical_id(
 
 
 def test_match_through_a_parent_has_no_author(index: ResourceIndex) -> None:
-    writes = match_writes(make_record("sqs", {"queueUrl": QUEUE}), [index], KnownPrincipals())
+    writes = match_writes(make_record("sqs", {"queueUrl": QUEUE}), [index], ())
     has_author = {write.logical_id: bool(write.event) for _, write in writes}
     assert has_author == {"Orders": True, "OrdersPolicy": False}
 
@@ -153,7 +151,7 @@ def test_match_through_a_parent_has_no_author(index: ResourceIndex) -> None:
 )
 def test_namesake_under_another_parent_has_no_author(own: str, parameters: Any, has_author: bool) -> None:
     index = build_index({"Web": ("AWS::ECS::Service", f"arn:aws:ecs:r:{ACCOUNT}:service/{own}/web", {})})
-    ((_, write),) = match_writes(make_record("ecs", parameters), [index], KnownPrincipals())
+    ((_, write),) = match_writes(make_record("ecs", parameters), [index], ())
     assert bool(write.event) is has_author
 
 
@@ -207,12 +205,12 @@ def test_unrelated_event_matches_nothing(index: ResourceIndex, more: dict[str, A
 
 
 def test_own_revert_is_ignored(index: ResourceIndex) -> None:
-    principals = KnownPrincipals(revert_roles=frozenset({WRITER}))
+    revert_roles = (WRITER,)
     assert (
         match_ids(
             index,
             make_record("sqs", {"queueUrl": QUEUE}, userIdentity=make_role_identity(WRITER)),
-            principals,
+            revert_roles,
         )
         == set()
     )
@@ -220,28 +218,16 @@ def test_own_revert_is_ignored(index: ResourceIndex) -> None:
         match_ids(
             index,
             make_record("sqs", {"queueUrl": QUEUE}, userIdentity=make_role_identity(PIPELINE)),
-            principals,
+            revert_roles,
         )
         != set()
     )
 
 
-@pytest.mark.parametrize("pattern", [PIPELINE, f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/*"])
-def test_deployer_write_is_marked(index: ResourceIndex, pattern: str) -> None:
-    event = make_record("sns", {"topicArn": TOPIC}, userIdentity=make_role_identity(PIPELINE))
-    ((_, write),) = match_writes(event, [index], KnownPrincipals(deployers=[pattern]))
-    assert write.deployer
-    other = make_record("sns", {"topicArn": TOPIC}, userIdentity=make_role_identity(WRITER))
-    ((_, write),) = match_writes(other, [index], KnownPrincipals(deployers=[pattern]))
-    assert not write.deployer
-
-
 @pytest.mark.parametrize("identity", [None, "x", 3, [], {"sessionContext": "x"}, {"arn": 5}])
 def test_malformed_identity_is_tolerated(index: ResourceIndex, identity: Any) -> None:
     event = make_record("sns", {"topicArn": TOPIC}, userIdentity=identity)
-    assert match_ids(index, event, KnownPrincipals(deployers=["*x"], revert_roles=frozenset({WRITER}))) == {
-        "News"
-    }
+    assert match_ids(index, event, (WRITER,)) == {"News"}
 
 
 def test_index_contains_no_ids_or_attributes(index: ResourceIndex) -> None:
