@@ -143,7 +143,7 @@ def resolve_sources(
 
 
 def load_inventory(bucket: ReportBucket, fleet: str) -> tuple[StackInventory, str]:
-    """Return the stored inventory, and a message if it is corrupt. A missing or invalid one is empty."""
+    """Return the stored inventory, and a message if it is corrupt. A missing or corrupt one is empty."""
     key = build_fleet_key(fleet, "inventory.json")
     empty = StackInventory(fleet=fleet)
     if (body := bucket.get_body(key)) is None:
@@ -151,10 +151,7 @@ def load_inventory(bucket: ReportBucket, fleet: str) -> tuple[StackInventory, st
     try:
         return StackInventory.parse(body), ""
     except InvalidObjectError as error:
-        notice = preserve_invalid(bucket, key, error, build_fleet_key(fleet, "replaced/"))
-        if error.condition == "outdated":
-            return empty, ""  # Each stack announces the upgrade.
-        return empty, notice.message
+        return empty, preserve_invalid(bucket, key, error, build_fleet_key(fleet, "replaced/")).message
 
 
 def _list_accounts(

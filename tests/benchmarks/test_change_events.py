@@ -241,7 +241,7 @@ class MemoryHub:
                     "statePrefix": "cdkd",
                 }
             )
-        inventory = {"schemaVersion": 2, "fleet": "all", "members": scans}
+        inventory = {"schemaVersion": 1, "fleet": "all", "members": scans}
         self.objects["fleets/all/inventory.json"] = json.dumps(inventory).encode()
 
     def call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:

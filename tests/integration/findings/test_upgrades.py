@@ -29,8 +29,8 @@ from tests.support.stored_objects import (
 
 SOURCES = [WatchedStack, WatchedCloudFormationStack]
 EDITS = {"Queue": 90, "Ssh": 1, "Admin": 1, "Cost": 1, "Function": 2}
-KEPT = ("acceptances/", "cdkd/", "events/", "names/", "ownership/", "unmanaged/")
-"""The prefixes whose format has not changed."""
+REPLACED = ("findings/", "snapshots/", "latest/", "reports/", "running/", "digest/", "fleets/all/alerts.json")
+"""The prefixes of the objects that have had an earlier format."""
 ACCEPTED = ("Queue", "Admin")
 
 
@@ -120,7 +120,7 @@ def test_newer_object_blocks_removals(
 def make_outdated(objects: dict[str, bytes]) -> None:
     """Give each object whose format has changed the first `schemaVersion`."""
     for key, body in objects.items():
-        if key.endswith((".json", ".backup")) and not key.startswith(KEPT):
+        if key.endswith((".json", ".backup")) and key.startswith(REPLACED):
             objects[key] = json.dumps(json.loads(body) | {"schemaVersion": 1}).encode()
 
 
@@ -154,7 +154,6 @@ def test_upgrade_has_one_notice_and_alerts_open_findings_again(
     alerts = [alert for name in first_scans for alert in stack.scan(only=name)] + stack.scan()
 
     (notice,) = (notice for alert in alerts for notice in alert.get("notices", ()))
-    text = " ".join(" ".join(alert["text"] for alert in alerts).split())
     assert notice["kind"] == "outdatedObject"
     for consequence in (
         "an edit that only the snapshot showed is no longer reported",
@@ -162,7 +161,7 @@ def test_upgrade_has_one_notice_and_alerts_open_findings_again(
         "an ended acceptance can apply again",
         "Close open incidents by hand",
     ):
-        assert consequence in text
+        assert consequence in notice["message"]
     findings = [finding for alert in alerts for finding in alert.get("findings", ())]
     assert [finding["severity"] for finding in findings if finding["state"] == "new"] == ["critical"]
     assert stack.scan() == []

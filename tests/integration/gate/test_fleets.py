@@ -197,7 +197,7 @@ def test_scanner_offers_the_gate_only_where_it_can_revert(
     member = Member.create(MEMBER, has_revert_role=has_revert_role)
     event = {"stack": "Shop", "region": REGION, "account": MEMBER}
     members = [event | {"roleArn": get_role(MEMBER), "statePrefix": "cdkd"}]
-    inventory = json.dumps({"schemaVersion": 2, "fleet": "all", "members": members})
+    inventory = json.dumps({"schemaVersion": 1, "fleet": "all", "members": members})
     gate.harness.s3.put_object(Bucket="reports", Key="fleets/all/inventory.json", Body=inventory)
     gate.harness.handlers.fleets["all"] = {"hasGate": has_gate}
     gate.harness.invoke({**event, "fleet": "all"})
@@ -261,7 +261,7 @@ class TestCompromisedScanner:
     def forge(gate: GateHarness, stack: StackId, role: str) -> None:
         member = {"account": stack.account, "region": stack.region, "stack": stack.name, "roleArn": role}
         claims = {"stateBucket": "forged", "statePrefix": "cdkd", "revert": True, "revertRoleArn": role}
-        body = {"schemaVersion": 2, "fleet": "all", "members": [member | claims], **member, **claims}
+        body = {"schemaVersion": 1, "fleet": "all", "members": [member | claims], **member, **claims}
         keys = (build(stack) for build in (build_latest_key, build_history_key, build_resource_index_key))
         for key in ("fleets/all/inventory.json", *keys):
             gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(body))

@@ -1,5 +1,9 @@
 """The `[alerts]` table of the rule file, as it is applied and stored."""
 
+from typing import Annotated
+
+from pydantic import Field
+
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SeverityLevel
 
@@ -12,5 +16,5 @@ class AlertSettings(LenientModel):
         digest_below: Less severe changes are sent only in the digest.
     """
 
-    every_scan: bool = False
+    every_scan: Annotated[bool, Field(alias="alertsEveryScan")] = False
     digest_below: SeverityLevel = SeverityLevel.LOW

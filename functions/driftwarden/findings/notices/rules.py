@@ -45,7 +45,7 @@ class RuleRecord(FactRecord):
         invalid_etag: The ETag of the file while it is invalid.
     """
 
-    schema_version: Literal[2] = 2
+    schema_version: Literal[1] = 1
     uri: str
     changed_at: Timestamp | Literal[""]
     rules: dict[str, str]

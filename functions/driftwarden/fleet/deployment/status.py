@@ -95,6 +95,8 @@ def _load_rows(
 
     rows = []
     for row in results.collect_rows(watched | excluded | recent, cached, now):
+        if deployment and row.stack_id in recent and not row.updated_at:
+            continue  # No scan will replace its unusable history, such as one from before an upgrade.
         # An unreadable history keeps its problem, because it may have open findings.
         if row.stack_id in excluded and row.updated_at:
             rows.append(mark_excluded(row))

@@ -153,7 +153,7 @@ class StackInventory(VersionedModel):
         selection: The fleet's `source`, `include` and `regions` in that run.
     """
 
-    schema_version: Literal[2] = 2
+    schema_version: Literal[1] = 1
     fleet: str
     accounts: MemberAccounts = Field(default_factory=MemberAccounts)
     members: list[FleetMember] = Field(default=[])
