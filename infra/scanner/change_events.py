@@ -183,6 +183,7 @@ class ChangeEventPipeline(Construct):
             shared=self._shared,
             statements=self._build_statements(),
             timeout_minutes=TIMEOUT_MINUTES,
+            environment={},
         )
         add_settings(watcher.function, "WATCHED_STACKS", ["/".join(stack.identity) for stack in self._stacks])
         suppress_all_resources(watcher.role, XRAY_JUSTIFICATION)
