@@ -9,7 +9,7 @@ Readers take other branches for other values, so a field is tried in several gen
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import cached_property
@@ -33,7 +33,8 @@ from driftwarden.core.model import (
     StateOrigin,
 )
 from driftwarden.core.property_paths import iter_leaves, prune
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema import SchemaPath, get_schema
+from driftwarden.resources.schema import Shape as SchemaShape
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
@@ -315,7 +316,7 @@ class ResponseEditor:
 
         Args:
             field: One of `list_fields`.
-            is_declared: Whether the template declares all live values, or only those that it must.
+            is_declared: Whether the template declares all live values, or only the fields that it must.
         """
         for stack in self._iter_stacks(field, is_declared=is_declared):
             for changed in _list_changes(_get(stack.responses, field.path), field.shape):
@@ -325,17 +326,31 @@ class ResponseEditor:
         return False
 
     def _is_addition_reported(self, field: Field, stack: _Stack, edited: Mapping[str, Any]) -> bool:
-        """Check that a field outside the schema is also reported when it first appears."""
-        after, _ = stack.read(edited)
-        if not isinstance(after, LiveResource) or field.name.endswith(APPEND):
+        """Check that a field outside the schema is also reported when it first appears.
+
+        It can appear in its parent, or together with each enclosing object that has only such fields.
+        """
+        if field.name.endswith(APPEND) or not any(self._iter_unknown_flags(stack, edited)):
             return True
-        before = dict(iter_leaves(stack.first_read[0].properties))
-        paths = [path for path, value in iter_leaves(after.properties) if before.get(path) != value]
-        if not any(get_property(self._spec.name, path).is_unknown_field for path in paths):
-            return True
-        responses = _put(stack.responses, field.path, ABSENT)
-        earlier = self._create_stack(responses, self._values[0], is_declared=True)
-        return earlier.has_new_finding(edited) or earlier.has_new_finding(stack.responses)
+        for length in range(len(field.path), 1, -1):
+            responses = _put(stack.responses, field.path[:length], ABSENT)
+            if length < len(field.path) and not all(self._iter_unknown_flags(stack, responses)):
+                break
+            earlier = self._create_stack(responses, self._values[0], is_declared=True)
+            if not (earlier.has_new_finding(edited) or earlier.has_new_finding(stack.responses)):
+                return False
+        return True
+
+    def _iter_unknown_flags(self, stack: _Stack, responses: Mapping[str, Any]) -> Iterator[bool]:
+        """Yield whether the schema lacks it, for each value that is read differently from `responses`."""
+        result, _ = stack.read(responses)
+        if not isinstance(result, LiveResource):
+            yield False
+            return
+        after = dict(iter_leaves(result.properties))
+        for path, value in iter_leaves(stack.first_read[0].properties):
+            if after.get(path) != value:
+                yield get_property(self._spec.name, path).is_unknown_field
 
     def _iter_stacks(self, field: Field, *, is_declared: bool) -> Iterator[_Stack]:
         for depth in (None, 3):
@@ -384,4 +399,23 @@ class ResponseEditor:
         for name, value in result.properties.items():
             if name in full and value is not UNKNOWN and (is_declared or name in needed):
                 template[name] = prune(value, lambda item: item is not UNKNOWN)
+        if not is_declared:
+            fixed = {*schema.create_only, *(tuple(path.split(".")) for path in spec.located_by)}
+            template = _minimize(template, schema.root, fixed)
         return _Stack(replace(record, properties=template), responses)
+
+
+def _minimize(value: Any, shape: SchemaShape, fixed: Collection[SchemaPath], path: SchemaPath = ()) -> Any:
+    """Remove the optional fields at every depth, except those that are or contain a `fixed` path."""
+    if path in fixed:
+        return value
+    if isinstance(value, list):
+        return [_minimize(item, shape.element, fixed, (*path, "*")) for item in value]
+    if not (isinstance(value, dict) and shape.properties):
+        return value
+    kept = {}
+    for name, item in value.items():
+        inner = (*path, name)
+        if shape.get_field(name).required or any(other[: len(inner)] == inner for other in fixed):
+            kept[name] = _minimize(item, shape.get_field(name), fixed, inner)
+    return kept
