@@ -332,9 +332,10 @@ class ResponseEditor:
         """
         if field.name.endswith(APPEND) or not any(self._iter_unknown_flags(stack, edited)):
             return True
+        declared = self._create_stack(stack.responses, self._values[0], is_declared=True)
         for length in range(len(field.path), 1, -1):
             responses = _put(stack.responses, field.path[:length], ABSENT)
-            if length < len(field.path) and not all(self._iter_unknown_flags(stack, responses)):
+            if length < len(field.path) and not all(self._iter_unknown_flags(declared, responses)):
                 break
             earlier = self._create_stack(responses, self._values[0], is_declared=True)
             if not (earlier.has_new_finding(edited) or earlier.has_new_finding(stack.responses)):

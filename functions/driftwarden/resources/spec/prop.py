@@ -32,6 +32,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
 from driftwarden.resources.spec.controllers import ControlledValue, Controller
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import ErrorField
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.warnings import RevertWarning
@@ -63,6 +64,7 @@ class Prop:
         convert_uncaptured: Replaces `convert` if cdkd captured no properties. For properties whose template
             shape differs from the captured shape.
         empty: Value to report if the response omits the property.
+        error_field: Where the response says why it omits the value, which is then a gap and not a removal.
         if_declared: Read this nested field only if the template declares it, because cdkd does not capture it
             or the service chooses a value. Not supported inside lists.
         unreadable_reason: Why no read returns the declared value, which is reported as a gap. The property is
@@ -125,6 +127,7 @@ class Prop:
     read: Callable[[ResourceRead], Any] | None = None
     convert_uncaptured: Callable[[Any], Any] | None = None
     empty: Any = ABSENT
+    error_field: ErrorField | None = None
     if_declared: bool = False
     unreadable_reason: str = ""
     ignored_if: Callable[[Mapping[str, Any]], bool] | None = None

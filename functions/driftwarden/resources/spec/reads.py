@@ -62,3 +62,19 @@ class Call:
     service: str = ""
     action: str = ""
     dependent_actions: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class ErrorField:
+    """An error that a successful main call returns in place of a value, such as Lambda's `TagsError`.
+
+    Attributes:
+        path: Response path of the structure that has the `ErrorCode`.
+        action: The IAM action that the caller lacks if the error is a denial.
+        when: Condition under which the response would otherwise have the value.
+    """
+
+    path: str
+    _: KW_ONLY
+    action: str = ""
+    when: Callable[[ResourceRead], bool] | None = None

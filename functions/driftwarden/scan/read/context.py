@@ -36,7 +36,7 @@ class ReadContext:
         skipped_targets: The targets whose copies a revert neither writes nor verifies.
         prefetch_cache: Responses from batch calls, if any.
         allows_partial_read: Whether a denied sub-call only makes its properties UNKNOWN.
-        denials: The error message for each property that is UNKNOWN for that reason.
+        failures: The error for each value that is UNKNOWN for that reason, or because of its `error_field`.
         pending_values: The values that AWS has accepted but not applied, by dotted property path.
         is_changing: Whether the resource's status says that AWS is still creating or updating it.
         optional_failures: The error for each property that is UNKNOWN because its optional call failed.
@@ -69,7 +69,7 @@ class ReadContext:
         self.policy_copies: Mapping[str, Any] = {}
         self.skipped_targets: frozenset[str] = frozenset()
         self.allows_partial_read = False
-        self.denials: dict[str, str] = {}
+        self.failures: dict[Path, ReadError] = {}
         self.pending_values: Mapping[str, Any] = {}
         self.is_changing = False
         self.optional_failures: dict[str, ReadError] = {}

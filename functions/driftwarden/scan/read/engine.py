@@ -10,22 +10,26 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import Any
 
+from driftwarden.aws.denials import advise_on_denied_read, format_key_advice
 from driftwarden.aws.error_codes import UNKNOWN_OPERATION_CODES
 from driftwarden.core.errors import ReadError
+from driftwarden.core.installation import join_advice
 from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,
     DeletedResource,
     LiveResource,
+    Path,
+    Properties,
     ReadFailure,
     ReadResult,
     UnsupportedResource,
 )
-from driftwarden.core.property_paths import iter_nodes, iter_strings
+from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings, replace_value
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import stack_expects
-from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.reads import Call, ErrorField
 from driftwarden.resources.spec.responses import (
     EmptyResponseError,
     NotAddressableError,
@@ -96,20 +100,56 @@ def _run_sub_calls(spec: ResourceType, context: ReadContext) -> None:
 
 
 def _convert_responses(spec: ResourceType, context: ReadContext) -> dict[str, Any]:
-    """Return the properties that have a value. One that needs a denied sub-call is UNKNOWN."""
+    """Return the properties that have a value. A value that AWS failed to return is UNKNOWN."""
     properties = {
         name: context.catch_denial(partial(read_property, name, prop, context))
         for name, prop in spec.readable_properties.items()
     }
-    context.denials = {name: str(value) for name, value in properties.items() if isinstance(value, ReadError)}
-    failed = [name for name in properties if name in context.denials or name in context.optional_failures]
-    properties |= dict.fromkeys(failed, UNKNOWN)
+    context.failures = {(name,): value for name, value in properties.items() if isinstance(value, ReadError)}
+    context.failures |= _find_response_errors(spec, context, properties)
+    properties |= dict.fromkeys(properties.keys() & context.optional_failures.keys(), UNKNOWN)
+    for failed_path in context.failures:
+        properties = replace_value(properties, failed_path, UNKNOWN)
 
     for path, prop in spec.properties.items():
         if prop.if_declared:
             declared = context.get(f"props.{path}") is not ABSENT
             properties = _keep_if_declared(declared, properties, *path.split("."))
     return {name: value for name, value in properties.items() if value is not ABSENT}
+
+
+def _find_response_errors(
+    spec: ResourceType, context: ReadContext, properties: Properties
+) -> dict[Path, ReadError]:
+    """Return the error for each value that the main response lacks, and whose `error_field` it has."""
+    errors: dict[Path, ReadError] = {}
+    for dotted_path, prop in spec.properties.items():
+        field = prop.error_field
+        if field is None or not context.get(field.path, None) or (field.when and not field.when(context)):
+            continue
+        path = tuple(dotted_path.split("."))
+        if get_value(properties, path) in (ABSENT, [], {}):
+            errors[path] = _describe_response_error(field, context)
+    return errors
+
+
+def _describe_response_error(field: ErrorField, context: ReadContext) -> ReadError:
+    """Describe the error without its message, which can quote the value."""
+    operation = f"{context.spec.service}:{context.spec.calls[0].operation}"
+    code = context.get(f"{field.path}.ErrorCode", "")
+    action = ""
+    if "AccessDenied" in code:  # Also `KMSAccessDeniedException`.
+        action = field.action
+
+    if action == "kms:Decrypt":
+        setting = format_key_advice(context.get("KMSKeyArn", ""))
+        advice = join_advice("Grant kms:Decrypt on the key that encrypts it", setting)
+    elif action:
+        advice = advise_on_denied_read([action], context.get(f"{field.path}.Message", ""))
+    else:
+        advice = f"For AWS's message, see {field.path} in the response"
+    summary = f"{operation} returned {code or 'an error'} in place of the value"
+    return ReadError(f"{summary}. {advice}.", operation=operation, code=code, action=action)
 
 
 def _keep_if_declared(declared: bool, fields: Any, name: str, *inner: str) -> Any:

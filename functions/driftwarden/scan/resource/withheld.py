@@ -8,44 +8,27 @@ exits with 2.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final
 
 from driftwarden.aws.data_actions import is_data_action
-from driftwarden.aws.denials import find_denied_action, format_key_advice
+from driftwarden.aws.denials import find_denied_action
 from driftwarden.core.findings import WITHHELD_BY, Gap, RedactedResource, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.installation import join_advice
-from driftwarden.core.model import UNKNOWN, Path, Properties, ReadFailure
-from driftwarden.core.property_paths import get_value, is_within, iter_leaves
+from driftwarden.core.model import Path, ReadFailure
 from driftwarden.resources.cloud_control import SERVICE
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.scan.read.context import ReadContext
 
-_VARIABLES: Final = ("Environment", "Variables")
 
-
-def list_denied_gaps(live: Properties, context: ReadContext) -> list[Gap]:
-    """Return a fixable gap for each value whose request failed, or that the caller cannot decrypt."""
-    gaps = [
-        Gap(path=(name,), reason=f"{name} not compared: {reason}", fixable=True)
-        for name, reason in context.denials.items()
+def list_denied_gaps(context: ReadContext) -> list[Gap]:
+    """Return a fixable gap for each value whose request failed, or that AWS replaced with an error."""
+    failures = dict(context.failures)
+    for name, error in sorted(context.optional_failures.items()):
+        if not error.is_permanent:
+            failures[name,] = error
+    return [
+        Gap(path=path, reason=f"{format_path(path)} not compared: {error}", fixable=True)
+        for path, error in failures.items()
     ]
-    gaps += [
-        Gap(path=(name,), reason=f"{name} not compared: {error}", fixable=True)
-        for name, error in sorted(context.optional_failures.items())
-        if not error.is_permanent
-    ]
-    explained = [*(gap.path for gap in gaps), *context.unmodeled_paths]
-    explained += [(name,) for name in context.optional_failures]
-    for path, leaf in iter_leaves(live):
-        # Any other UNKNOWN outside a list is a value that AWS could not decrypt for the caller.
-        if leaf is UNKNOWN and int not in map(type, path) and not is_within(path, explained):
-            reason = join_advice(
-                f"AWS withheld {format_path(path)}: grant kms:Decrypt on the key that encrypts it",
-                format_key_advice(live.get("KmsKeyArn", "")),
-            )
-            gaps.append(Gap(path=path, reason=reason, fixable=True))
-    return gaps
 
 
 def is_withheld_read(failure: ReadFailure, resource_type: str) -> bool:
@@ -59,17 +42,9 @@ def is_withheld_read(failure: ReadFailure, resource_type: str) -> bool:
     return is_data_action(failure.action)
 
 
-def list_withheld_paths(live: Properties, context: ReadContext) -> tuple[Path, ...]:
+def list_withheld_paths(context: ReadContext) -> tuple[Path, ...]:
     """Return the values that a successful read lacks because of a withheld action."""
-    paths: list[Path] = [
-        (name,) for name, reason in context.denials.items() if is_data_action(find_denied_action(reason))
-    ]
-    # Lambda also hides the variables if their key is disabled or deleted, which is a fault.
-    if get_value(live, _VARIABLES) is UNKNOWN:
-        error_code = context.get("main.Environment.Error.ErrorCode", "")
-        if "AccessDenied" in error_code:
-            paths.append(_VARIABLES)
-    return tuple(paths)
+    return tuple(path for path, error in context.failures.items() if is_data_action(error.action))
 
 
 def acknowledge_withheld_reads(report: StackReport) -> StackReport:

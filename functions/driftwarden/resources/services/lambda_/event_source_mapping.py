@@ -14,7 +14,7 @@ from driftwarden.resources.spec.iam_actions import (
 )
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.reads import Call, ErrorField
 from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
@@ -125,6 +125,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
     # No batch: ListEventSourceMappings omits encrypted filters (EventSourceMappingConfiguration reference).
     # cdkd captures a new mapping while its state is still Creating.
     implied={"Enabled": True},
+    read_formats={"FilterCriteria": 1},
     properties={
         "AmazonManagedKafkaEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "AmazonManagedKafkaEventSourceConfig.ConsumerGroupId": Prop(refuse=_GROUP_IS_FIXED),
@@ -149,6 +150,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
         ),
         "EventSourceArn": Prop(),
         "FilterCriteria": Prop(
+            error_field=ErrorField("FilterCriteriaError", action="kms:Decrypt"),
             write=_EVENT_SOURCE_MAPPING,
             unset={},
             warn="the event filter changes, and non-matching events are discarded permanently",

@@ -35,7 +35,7 @@ from driftwarden.resources.spec.iam_actions import KEY_GRANT, VPC_LOOKUPS
 from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
-from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.reads import Call, ErrorField
 from driftwarden.resources.spec.responses import EmptyResponseError, get_path
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
@@ -57,11 +57,11 @@ _VERSIONS_PER_STACK: Final = 1000
 
 
 def _extract_configuration(response: Any, _: ResourceRead) -> Any:
-    """Merge GetFunction's Configuration with its Code, Concurrency and Tags."""
+    """Merge GetFunction's Configuration with its other fields."""
     configuration = response.get("Configuration")
     if not configuration:
         raise EmptyResponseError("lambda:GetFunction", "Configuration")
-    top_level = {name: response.get(name) for name in ("Code", "Concurrency", "Tags")}
+    top_level = {name: response.get(name) for name in ("Code", "Concurrency", "Tags", "TagsError")}
     return {**configuration, **top_level}
 
 
@@ -74,14 +74,6 @@ def _extract_scaling(response: Any, _: ResourceRead) -> Any:
 def _is_zip_package(context: ResourceRead) -> bool:
     """Match a .zip function. Container images have no managed runtime, and cannot be signed."""
     return bool(context.get("main.PackageType") != "Image")
-
-
-def _convert_environment(environment: Any) -> dict[str, Any]:
-    """Return the variables, or UNKNOWN if Lambda could not decrypt them for the caller."""
-    variables = environment.get("Variables", {})
-    if environment.get("Error") and not variables:
-        return {"Variables": UNKNOWN}
-    return {"Variables": variables}
 
 
 def _convert_logging(config: Any) -> Any:
@@ -210,6 +202,8 @@ FUNCTION = ParentType(
         "Code": Prop(
             wrap_in("ImageUri"),
             response_path="Code.ImageUri",
+            # Other code is compared by its `CodeSha256`, which is outside `Code`.
+            error_field=ErrorField("Code.Error", when=lambda context: not _is_zip_package(context)),
             unreadable_reason="Lambda returns only the location of an image; --strict compares other code",
             evidence="GetFunction reference: a link to the package",
         ),
@@ -243,15 +237,19 @@ FUNCTION = ParentType(
             ),
         ),
         "Environment": Prop(
-            _convert_environment,
-            response_path="Environment",
+            wrap_in("Variables"),
+            response_path="Environment.Variables",
             empty={"Variables": {}},
             never_defaulted=True,
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             evidence=RECORDED,
         ),
-        "Environment.Variables": Prop(never_defaulted=True, evidence=RECORDED),
+        "Environment.Variables": Prop(
+            error_field=ErrorField("Environment.Error", action="kms:Decrypt"),
+            never_defaulted=True,
+            evidence=RECORDED,
+        ),
         "EphemeralStorage": Prop(
             wrap_in("Size"),
             response_path="EphemeralStorage.Size",
@@ -277,6 +275,7 @@ FUNCTION = ParentType(
         "ImageConfig": Prop(
             drop_empty_result(pick("EntryPoint", "Command", "WorkingDirectory")),
             response_path="ImageConfigResponse.ImageConfig",
+            error_field=ErrorField("ImageConfigResponse.Error"),
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             unset={},
@@ -356,7 +355,12 @@ FUNCTION = ParentType(
             serialize=as_is,
             unset={"ApplyOn": "None"},
         ),
-        "Tags": Prop(tag_list, empty=[], write=_FUNCTION_TAGS),
+        "Tags": Prop(
+            tag_list,
+            empty=[],
+            error_field=ErrorField("TagsError", action="lambda:ListTags"),
+            write=_FUNCTION_TAGS,
+        ),
         "TenancyConfig": Prop(pick("TenantIsolationMode")),
         "Timeout": Prop(default=3, write=_FUNCTION_CONFIGURATION),
         "TracingConfig": Prop(

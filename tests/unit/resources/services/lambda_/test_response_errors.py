@@ -1,4 +1,4 @@
-"""Environment variables that Lambda cannot decrypt for the caller are reported as not compared."""
+"""A value that Lambda replaces with an error in a successful response is reported as not compared."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ def function(responses: StubResponses) -> StubResponses:
 
 
 def scan_function(
-    properties: dict[str, Any], *, observed: bool
+    properties: dict[str, Any], *, observed: bool, kind: str = "Function"
 ) -> tuple[ResourceScanResult, ResourceScanner]:
     record = ResourceState(
         logical_id="Fn",
-        resource_type="AWS::Lambda::Function",
-        physical_id="app",
+        resource_type=f"AWS::Lambda::{kind}",
+        physical_id="14e0db71-5d35-4eb5-b481-8945cf9d10c2",
         properties=properties,
         cdkd_capture=properties if observed else None,
     )
@@ -113,3 +113,76 @@ def test_deleted_secret_variables_are_drift(function: StubResponses, observed: b
         ("A", reference, ABSENT),
         ("B", "***", ABSENT),
     ]
+
+
+DENIAL = {"ErrorCode": "AccessDeniedException", "Message": "planted-Blue7-Harbor"}
+IMAGE = {"FunctionName": "app", "PackageType": "Image", "MemorySize": 128}
+
+
+@pytest.mark.parametrize("observed", [True, False])
+@pytest.mark.parametrize(
+    ("declared", "response", "advice"),
+    [
+        ({"Tags": [{"Key": "a", "Value": "b"}]}, {"TagsError": DENIAL}, "Grant lambda:ListTags"),
+        ({"Code": {"ImageUri": "repo:1"}}, {"Code": {"Error": DENIAL}}, "see Code.Error"),
+        (
+            {"ImageConfig": {"Command": ["run"]}},
+            {"Configuration": IMAGE | {"ImageConfigResponse": {"Error": DENIAL}}},
+            "see ImageConfigResponse.Error",
+        ),
+    ],
+)
+def test_error_is_a_gap_and_other_properties_are_reverted(
+    function: StubResponses, declared: dict[str, Any], response: dict[str, Any], advice: str, observed: bool
+) -> None:
+    function["lambda:GetFunction"] = {"Configuration": IMAGE} | response
+    result, scanner = scan_function(declared | {"MemorySize": 512}, observed=observed)
+
+    assert [finding.path for finding in result.findings] == [("MemorySize",)]
+    (gap,) = result.resource.gaps
+    assert (gap.path, gap.fixable) == (tuple(declared), True)
+    assert advice in gap.reason
+    assert "planted" not in gap.reason
+    assert result.resource.withheld_paths == ()
+    planned, _ = plan_resource(result, scanner, ScanSettings())
+    assert isinstance(planned, ResolvedStep)
+    assert planned.step.properties == ("MemorySize",)
+
+
+def test_unreadable_tags_are_a_gap_if_none_is_declared(function: StubResponses) -> None:
+    function["lambda:GetFunction"] = {"Configuration": IMAGE, "TagsError": DENIAL}
+    result, _ = scan_function({}, observed=False)
+    assert [gap.path for gap in result.resource.gaps] == [("Tags",)]
+
+
+def test_value_that_is_returned_beside_an_error_is_compared(function: StubResponses) -> None:
+    function["lambda:GetFunction"]["Configuration"]["Environment"] = ERROR | {"Variables": {"MODE": "b"}}
+    result, _ = scan_function({"Environment": {"Variables": {"MODE": "a"}}}, observed=False)
+    assert [finding.live for finding in result.findings] == ["b"]
+
+
+def test_error_about_a_package_is_no_gap_because_its_hash_is_returned(
+    function: StubResponses, read: ResourceReader
+) -> None:
+    function["lambda:GetFunction"]["Code"] = {"Error": DENIAL}
+    assert "Code" not in assert_live(read("AWS::Lambda::Function", "app"))
+
+
+@pytest.mark.parametrize("observed", [True, False])
+@pytest.mark.parametrize(
+    ("code", "is_withheld"), [("KMSAccessDeniedException", True), ("KMSDisabledException", False)]
+)
+def test_encrypted_filter_is_a_gap(
+    responses: StubResponses, code: str, is_withheld: bool, observed: bool
+) -> None:
+    responses["lambda:GetEventSourceMapping"] = {
+        "State": "Enabled",
+        "FilterCriteriaError": {"ErrorCode": code},
+    }
+    declared = {"Enabled": True, "FilterCriteria": {"Filters": [{"Pattern": "{}"}]}}
+    result, _ = scan_function(declared, observed=observed, kind="EventSourceMapping")
+
+    assert result.findings == ()
+    assert [(gap.path, gap.fixable) for gap in result.resource.gaps] == [(("FilterCriteria",), True)]
+    assert bool(result.resource.withheld_paths) is is_withheld
+    assert ("kms:Decrypt" in result.resource.reason) is is_withheld
