@@ -10,12 +10,13 @@ from typing import Final, NamedTuple, TypeVar
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.names import format_s3_uri
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import locate_history
 from driftwarden.fleet.discovery.inventory import StackInventory
-from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding
+from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding, hash_value
 from driftwarden.notifications.digest.queue import ChangeBatch
 from driftwarden.notifications.digest.state import BatchPart, DigestState
 from driftwarden.reports.storage.keys import (
@@ -63,6 +64,7 @@ class DigestCollector:
         self._environment = environment
         self._bucket = environment.bucket
         self._received = {name: set(record.batches) for name, record in state.recipients.items()}
+        self._listed = {name: set(record.critical_values) for name, record in state.recipients.items()}
         self._owners: dict[StackId, str] = {}  # Has each member of a fleet.
         self._has_all_members = True
         self._scanned: set[StackId] = set()
@@ -147,9 +149,19 @@ class DigestCollector:
     def _add_history(self, stack: StackId, history: FindingHistory, owner: str) -> None:
         for finding in history.open_findings:
             if finding.is_resource_drift and finding.is_confirmed:
-                key, entry = describe_open_finding(stack, finding)
-                for recipient in self._select_recipients(owner):
-                    self.digests[recipient].add(key, entry)
+                self._add_finding(stack, finding, self._select_recipients(owner))
+
+    def _add_finding(self, stack: StackId, finding: TrackedFinding, recipients: Sequence[Recipient]) -> None:
+        key, entry = describe_open_finding(stack, finding)
+        for recipient in recipients:
+            digest = self.digests[recipient]
+            own_key = key
+            if finding.level is SeverityLevel.CRITICAL:
+                value = hash_value(finding)
+                digest.critical_values.add(value)
+                if value not in self._listed.get(recipient.name, ()):
+                    own_key = key._replace(section="critical")
+            digest.add(own_key, entry)
 
     def _is_watched(self, stack: StackId) -> bool:
         paths = map(build_stack_path, stack.with_ancestors)

@@ -10,6 +10,7 @@ from driftwarden.core.model import StackId
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.digest.document import DigestMessage
 from driftwarden.notifications.digest.lines import Digest
+from driftwarden.notifications.digest.page import render_digest_page
 from driftwarden.notifications.digest.state import DigestStateStore
 from driftwarden.notifications.sinks.chat import build_chat_message
 from driftwarden.notifications.sinks.sns import has_confirmed_subscriber, publish_alert, publish_to_chat
@@ -73,13 +74,15 @@ class DigestSender:
 
     def _send(self, recipient: Recipient, digest: Digest) -> None:
         store = self._store
-        lines = digest.select_lines(is_weekly=recipient.name in store.state.weekly_due)
+        is_weekly = recipient.name in store.state.weekly_due
+        lines = digest.select_lines(is_weekly=is_weekly)
         if not (lines or digest.unreadable):
             return
         message = DigestMessage(
             deployment=self._environment.deployment,
             owner=recipient.owner,
             lines=lines,
+            is_weekly=is_weekly,
             labels=self._labels,
             unreadable=digest.unreadable,
             has_drift=digest.has_open_findings,
@@ -96,12 +99,14 @@ class DigestSender:
         except Exception:
             store.release(recipient.name)
             raise
-        store.record_delivery(recipient.name, [part.name for part in digest.parts])
+        store.record_delivery(recipient.name, [part.name for part in digest.parts], digest.critical_values)
 
     def _publish(self, recipient: Recipient, message: DigestMessage) -> None:
         environment = self._environment
         clients = self._bucket.clients
-        self._bucket.put(message.page.key, message.render_page(), "text/plain; charset=utf-8")
+        day = self._store.day.isoformat()
+        page = render_digest_page(environment.deployment, day, message.lines, message.unreadable)
+        self._bucket.put(message.page.key, page, "text/html; charset=utf-8")
         document = message.build_document()
         if recipient != CHAT:
             alert = render_alert(document)

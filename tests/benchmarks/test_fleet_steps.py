@@ -211,7 +211,7 @@ def test_digest_of_a_large_fleet(
         print(f"\nDigest of {STACKS:,} stacks (five minutes at 512 MB are 87 CPU seconds): {result}")
     bucket = DiskBucket(tmp_path)
     pages = [bucket.get_path(key).read_bytes() for key in bucket.list_keys(DIGEST_PAGES)]
-    assert [page.count(b"\n  ") for page in pages] == [STACKS * (CHANGES + FINDINGS)] * 2
+    assert [page.count(b'data-action="set"') for page in pages] == [STACKS * CHANGES] * 2
     assert (result["response"]["sent"], bucket.list_keys(DIGEST_QUEUE)) == (2, [])
     assert result["megabytes"] < MAX_MEGABYTES
 

@@ -16,6 +16,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentAlert
 from driftwarden.findings.tracking.revisions import MAX_DEFERRAL
 from driftwarden.notifications.digest.queue import ChangeAction
+from driftwarden.reports.sentence import format_property
 
 UNKNOWN_AUTHOR: Final = "unknown"
 _NEVER_SENT: Final = SentAlert(revision=0, at="")
@@ -31,6 +32,7 @@ class FindingChange:
     """One revision of a finding.
 
     Attributes:
+        reason: See `QueuedChange`.
         identities: The `Writer.key` of each writer, and `UNKNOWN_AUTHOR` if one cannot be named.
         overwritten: Those of `identities` whose value another writer replaced before the scan.
         names: The writers as messages name them.
@@ -50,6 +52,7 @@ class FindingChange:
     level: SeverityLevel
     seen_at: str
     summary: str = ""
+    reason: str = ""
     identities: tuple[str, ...] = ()
     overwritten: tuple[str, ...] = ()
     names: tuple[str, ...] = ()
@@ -221,6 +224,7 @@ class ChangeReader:
             level=edit.level,
             seen_at=edit.seen_at,
             summary=sys.intern(self._summarize(edit)),
+            reason=sys.intern(self._revisions.find_reason(edit)),
             identities=_list_identities(edit),
             overwritten=_list_overwritten(edit),
             names=_list_names(edit),
@@ -246,7 +250,7 @@ class ChangeReader:
         if edit.live_hash == finding.live_hash:
             return finding.description
         if edit.live_hash:
-            return f"{finding.path} had another value"
+            return f"{format_property(finding.path)} had another value"
         if edit.revision == self._revisions.number and finding.end_reason:
             return finding.end_reason
         return _END_REASONS.get(edit.end or FindingState.RESOLVED, edit.end)

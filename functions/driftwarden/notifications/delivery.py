@@ -201,4 +201,5 @@ def _iter_changes(update: Update, *, is_deleted: bool) -> Iterator[QueuedChange]
                 path=changes.path,
                 authors=list(change.names),
                 summary=change.summary,
+                reason=change.reason,
             )

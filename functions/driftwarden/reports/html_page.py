@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import hashlib
 from functools import cache
+from io import BytesIO
 from pathlib import Path
 from typing import Any, Final
 
@@ -24,19 +25,26 @@ def render_page(template: str, **values: Any) -> bytes:
     """Render a file from `templates/` as UTF-8, escaping HTML and control characters in `values`."""
     style = _read_asset("style.css")
     script = _read_asset("page.js")
-    page = _get_environment().get_template(template)
-    return page.render(
-        policy=(
-            f"default-src 'none'; style-src '{_compute_csp_hash(style)}'; "
-            f"script-src '{_compute_csp_hash(script)}'; "
-            "base-uri 'none'; form-action 'none'"
-        ),
-        # Safe to leave unescaped: these are packaged assets, not user input.
-        style=Markup(style),  # noqa: S704
-        script=Markup(script),  # noqa: S704
-        version=__version__,
-        **values,
-    ).encode()
+    parts = (
+        _get_environment()
+        .get_template(template)
+        .generate(
+            policy=(
+                f"default-src 'none'; style-src '{_compute_csp_hash(style)}'; "
+                f"script-src '{_compute_csp_hash(script)}'; "
+                "base-uri 'none'; form-action 'none'"
+            ),
+            # Safe to leave unescaped: these are packaged assets, not user input.
+            style=Markup(style),  # noqa: S704
+            script=Markup(script),  # noqa: S704
+            version=__version__,
+            **values,
+        )
+    )
+    # A large page would take several times its size as a list of strings.
+    page = BytesIO()
+    page.writelines(part.encode() for part in parts)
+    return page.getvalue()
 
 
 @cache

@@ -18,6 +18,7 @@ from typing import Any, Final
 
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.model import ABSENT, Path, SeverityLevel
@@ -31,6 +32,7 @@ from driftwarden.reports.narrowing import (
 from driftwarden.secrets import MASK
 
 _NAME: Final = re.compile(r"\w[\w .:/*+=~-]{0,79}")
+_LONG_NAME: Final = re.compile(r"\w[\w .:/*+=~-]*")
 _VALUE: Final = re.compile(r"[\w .,:/*+=-]{0,40}")
 _UNNAMED_ENTRY: Final = 0
 """A list index, which is printed as "an entry of"."""
@@ -115,13 +117,30 @@ def summarize_path(resource_type: str, path: Path, rule: str, reason: str) -> st
     """Return the sentence for a finding whose values are not known, such as `Timeout drifted`."""
     if not path:
         return _describe_deletion(resource_type)
-    text = f"{_format_name(remove_target(path))} drifted"
+    text = f"{_format_path(remove_target(path))} drifted"
     consequence = _format_reason(rule, reason)
     if not consequence:
         return text
     if path == (UNMANAGED_PATH,):
         return consequence
     return f"{consequence} ({text})"
+
+
+def format_name(name: str, fallback: str) -> str:
+    """Return the name of a resource or a stack for a subject, or `fallback` if it is not plain."""
+    if _is_plain(name, _LONG_NAME):
+        return name
+    return fallback
+
+
+def format_property(path: str) -> str:
+    """Name a printed path for a subject, as in `tag team`. An empty path is `the resource`."""
+    if path in ("", UNMANAGED_PATH):
+        return "the resource"
+    try:
+        return _format_path(remove_target(parse_path(path)))
+    except ValueError:
+        return "a property"
 
 
 def remove_details(sentence: str) -> str:
@@ -150,7 +169,7 @@ def _describe_deletion(resource_type: str) -> str:
 def _describe_change(change: NarrowedChange, kind: Kind) -> str:
     """Describe the values, as in `Timeout changed from 3 to 30`. Only plain values are quoted."""
     path = change.path
-    name = _format_name(change.path)
+    name = _format_path(change.path)
     old = _format_value(change.expected)
     new = _format_value(change.live)
     if kind is Kind.TEMPLATE_MISMATCH:
@@ -215,7 +234,7 @@ def _is_tag(path: Path) -> bool:
     return len(path) > 1 and str(path[-2]).endswith("Tags") and isinstance(path[-1], str)
 
 
-def _format_name(path: Path) -> str:
+def _format_path(path: Path) -> str:
     """Format `tag team`, the end of a path, or `an entry of Layers`."""
     if _is_tag(path):
         if _is_plain(path[-1], _NAME):

@@ -307,7 +307,7 @@ def test_digest_names_the_author_that_a_severe_alert_could_not(shop: Shop, late:
     assert len(digests) == bool(late)
     for digest in digests:
         assert digest["subject"].startswith("INFO [digest]")
-        assert "already alerted, changed by role Intruder" in digest["text"]
+        assert "; changed by role Intruder" in digest["text"]
 
 
 def test_explain_tells_an_alert_from_a_line_in_the_digest(shop: Shop) -> None:

@@ -11,14 +11,22 @@ import pytest
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
-from driftwarden.notifications.digest.queue import QueuedChange, queue_changes
+from driftwarden.notifications.digest.queue import ChangeBatch, QueuedChange, queue_changes
 from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
-from tests.support.memory.tool_estate import ToolEstate
+from tests.support.memory.tool_estate import build_policy
+from tests.support.memory.unmanaged import TERRAFORM, CreationFleet
 from tests.support.memory.watched_stack import HISTORY, WatchedStack
-from tests.support.notifications.digests import CONTEXT, build_change, read_full_digest, run_digest
+from tests.support.notifications.digests import (
+    CONTEXT,
+    build_change,
+    read_digest_page,
+    read_full_digest,
+    run_digest,
+)
+from tests.support.reports.html_assertions import ParsedPage, assert_self_contained, assert_strict_csp
 
 DAYS = [datetime(2026, 3, 2, 8, tzinfo=UTC) + timedelta(days=number) for number in range(15)]
 CHAT = f"arn:aws:sns:us-east-1:{ACCOUNT}:chat"
@@ -67,14 +75,19 @@ def test_has_one_line_for_each_author_and_property(shop: WatchedStack) -> None:
 
     (digest,) = run_digest(shop, DAYS[0])
 
-    assert digest["subject"] == "HIGH [digest] Driftwarden: DelaySeconds changed (Shop), 2 more"
-    assert digest["text"].splitlines()[1:4] == [
-        "HIGH  Queue DelaySeconds in Shop: set once by an unknown author, Mar 01 04:15 (the delay is 4)",
+    assert digest["subject"] == "HIGH [digest] Driftwarden: the delay is 4 (Queue in Shop)"
+    assert digest["text"].splitlines()[:8] == [
+        "Changes since the last digest (UTC):",
+        "HIGH  Queue in Shop: the delay is 4; set once by an unknown author, Mar 01 04:15",
+        "  f-1",
         (
-            "MEDIUM  Queue DelaySeconds in Shop: set 2 times and undone once by role Tuner, "
-            "Mar 01 01:15 to 03:15 (the delay is 2)"
+            "MEDIUM  Queue in Shop: the delay is 2; set 2 times and undone once by role Tuner, "
+            "Mar 01 01:15 to 03:15"
         ),
-        "LOW  1 short-lived stack deleted: pr-7, Mar 01 05:15",
+        "  f-1",
+        "",
+        "Ended or accepted (UTC):",
+        "1 short-lived stack deleted: pr-7, Mar 01 05:15",
     ]
     assert "the delay is 1" in read_full_digest(shop, digest)
     assert not list_queue(shop)
@@ -94,25 +107,75 @@ def test_names_a_permission_set_without_its_suffix(shop: WatchedStack) -> None:
 
 
 @pytest.mark.parametrize(
-    ("summary", "ending"),
+    ("action", "subject", "line"),
     [
-        ("DelaySeconds changed from 1 to 9", "00:15 (from 1 to 9)"),
-        ("it is slow (DelaySeconds changed from 1 to 9)", "00:15 (from 1 to 9)"),
-        ("it is slow (DelaySeconds changed)", "00:15"),
-        ("DelaySeconds was set to 9", "00:15 (to 9)"),
+        ("undone", "drift of DelaySeconds undone", "DelaySeconds was restored; undone once by role Tuner"),
+        ("accepted", "drift of DelaySeconds accepted", "DelaySeconds: see https://x.example; accepted once"),
+        ("attributed", "the author of an earlier alert is known", "; changed by role Tuner"),
     ],
 )
-def test_line_does_not_repeat_its_property(shop: WatchedStack, summary: str, ending: str) -> None:
-    enqueue(build_change(summary=summary))
+def test_end_or_late_author_does_not_rate_the_subject(
+    shop: WatchedStack, action: str, subject: str, line: str
+) -> None:
+    change = build_change(1, action=action, severity="high", summary="see https://x.example")
+    enqueue(change)
     (digest,) = run_digest(shop, DAYS[0])
-    assert digest["text"].splitlines()[1].endswith(ending)
+    assert digest["subject"] == f"INFO [digest] Driftwarden: {subject} (Queue in Shop)"
+    assert f"{line}, Mar 01 01:15" in digest["text"]
+
+    enqueue(change, build_change(2, severity="low", logical_id="Jobs"))
+    (digest,) = run_digest(shop, DAYS[1])
+    assert digest["subject"] == "LOW [digest] Driftwarden: the delay is 2 (Jobs in Shop)"
 
 
-def test_undo_is_not_called_a_change(shop: WatchedStack) -> None:
-    enqueue(build_change(action="undone", summary="the live value matches the expected value again"))
+@pytest.mark.parametrize(
+    ("path", "name"), [('Tags."Sign in at https://x.example"', "a tag"), ("Tags.[", "a property")]
+)
+def test_subject_quotes_only_plain_names(shop: WatchedStack, path: str, name: str) -> None:
+    enqueue(build_change(action="undone", path=path, logical_id="@here", stack="@all", authors=["@here"]))
     (digest,) = run_digest(shop, DAYS[0])
-    assert digest["subject"].endswith("DelaySeconds restored by role Tuner (Shop)")
-    assert digest["text"].splitlines()[1].endswith("undone once by role Tuner, Mar 01 00:15")
+    assert digest["subject"] == f"INFO [digest] Driftwarden: drift of {name} undone (a resource in a stack)"
+
+
+def test_long_subject_loses_its_place_before_its_sentence(shop: WatchedStack) -> None:
+    summary = "MessageRetentionPeriod changed from 345600 to 1209600"
+    enqueue(build_change(summary=summary, stack="payments-production"))
+    (digest,) = run_digest(shop, DAYS[0])
+    assert digest["subject"] == f"MEDIUM [digest] Driftwarden: {summary} (Queue)"
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "count"),
+    [
+        ({}, {}, 1),
+        ({}, {"reason": "encryption is off"}, 2),
+        ({}, {"severity": "low"}, 2),
+        ({"action": "ended"}, {"action": "ended"}, 2),
+        ({"action": "ended", "summary": "deployed"}, {"action": "ended", "summary": "deployed"}, 1),
+    ],
+)
+def test_findings_share_a_line_only_if_they_share_a_reason(
+    shop: WatchedStack, first: dict[str, Any], second: dict[str, Any], count: int
+) -> None:
+    enqueue(build_change(1, **first), build_change(2, finding_id="f-2", logical_id="Jobs", **second))
+    (digest,) = run_digest(shop, DAYS[0])
+    assert len(digest["digest"]) == count
+    assert ("2 SQS::Queue resources in Shop, such as Jobs: " in digest["text"]) == (count == 1)
+    assert all(name in digest["text"] for name in ("f-1", "f-2"))
+
+
+def test_each_untrusted_account_has_its_own_line(monkeypatch: pytest.MonkeyPatch) -> None:
+    fleet = CreationFleet(monkeypatch)
+    accounts = {"metrics": "999988887777", "warehouse": "555566667777"}
+    for name, account in accounts.items():
+        trust = build_policy(Principal={"AWS": f"arn:aws:iam::{account}:root"}, Action="sts:AssumeRole")
+        fleet.create_role(name, TERRAFORM, trust)
+    fleet.run_hours(2)
+
+    (digest,) = run_digest(fleet.account)
+
+    for name, account in accounts.items():
+        assert f"Role-{name} in no_stack: an untrusted AWS account was added ({account});" in digest["text"]
 
 
 @pytest.mark.parametrize(
@@ -130,42 +193,87 @@ def test_tells_watched_stacks_of_one_name_apart(
     shop.scan()
     enqueue(build_change(**place))
     (digest,) = run_digest(shop, DAYS[0])
-    assert digest["subject"].endswith(f"({label})")
+    assert digest["subject"].endswith(f"(Queue in {label})")
     assert f" in {label}: " in digest["text"]
 
 
-def test_open_critical_findings_do_not_bury_the_changes(monkeypatch: pytest.MonkeyPatch) -> None:
-    estate = ToolEstate(monkeypatch)
-    estate.run_fleet()
-    enqueue(build_change())
+def test_critical_finding_comes_first_once_and_is_then_counted(shop: WatchedStack) -> None:
+    open_port(shop)
+    enqueue(build_change(1))
+    (first,) = run_digest(shop, DAYS[0])
+    enqueue(build_change(2))
+    (second,) = run_digest(shop, DAYS[1])
+    (third,) = run_digest(shop, DAYS[2])
 
-    (digest,) = run_digest(estate, DAYS[0])
+    assert [digest["subject"] for digest in (first, second, third)] == [
+        "CRITICAL [digest] Driftwarden: port 22 is open to the internet (Group in Shop)",
+        "MEDIUM [digest] Driftwarden: the delay is 2 (Queue in Shop); 1 critical open",
+        "INFO [digest] Driftwarden: no changes; 1 critical open",
+    ]
+    assert [digest.get("severity") for digest in (first, second, third)] == ["critical", "medium", None]
+    assert first["text"].index("port 22") < first["text"].index("the delay is 1")
+    assert "port 22" not in second["text"]
+    assert "Still open: 1 older critical finding." in second["text"]
+    assert "port 22" in read_full_digest(shop, second)
 
-    before, _, after = digest["text"].partition("role Tuner")
-    assert (before.count("CRITICAL"), after.count("CRITICAL")) == (3, 12)
-    assert "an untrusted AWS account was added: 444455556666)" in before
+
+def test_critical_finding_is_news_until_a_digest_has_delivered_it(shop: WatchedStack) -> None:
+    open_port(shop)
+    shop.fault = "Publish"
+    with pytest.raises(PublishError):
+        run_digest(shop, DAYS[0])
+    shop.fault = ""
+
+    assert run_digest(shop, DAYS[1])[0]["severity"] == "critical"
+
+
+def test_page_has_each_finding_once_with_all_its_changes(shop: WatchedStack) -> None:
+    shop.live["Ssh"] = 1
+    finding_id = shop.scan()[0]["leadingFinding"]
+    enqueue(
+        build_change(1, finding_id=finding_id, action="attributed"),
+        build_change(2),
+        build_change(3, authors=["<b>eve</b> (role Dev)"]),
+        build_change(4, action="undone"),
+    )
+
+    (digest,) = run_digest(shop, DAYS[0])
+
+    page = read_digest_page(shop, digest)
+    assert digest["page"].endswith("/2026-03-02/alerts.html")
+    for text in (finding_id, ">f-1<", "port 22", "the delay is 2", "the delay is 3", "&lt;b&gt;eve"):
+        assert page.count(text) == 1, text
+    assert len(read_full_digest(shop, digest).splitlines()) == 5
+    assert_strict_csp(ParsedPage(page))
+    assert_self_contained(ParsedPage(page))
 
 
 def test_link_has_the_lines_that_do_not_fit(shop: WatchedStack) -> None:
-    enqueue(*(build_change(n, path=f"Tags.T{n}", summary="é\nFORGED" * 200) for n in range(100)))
+    enqueue(
+        *(
+            build_change(n, path=f"Tags.T{n}", finding_id=f"f-{n}", summary="é\nFORGED" * 200)
+            for n in range(100)
+        )
+    )
 
     (digest,) = run_digest(shop, DAYS[0])
 
     page = read_full_digest(shop, digest)
     assert "... and 92 more in the report." in digest["text"]
     assert len(json.dumps(shop.messages[0])) < 262_144
-    assert all(f"Tags.T{number} " in page for number in range(100))
+    assert all(f"Tags.T{number}, f-{number}:" in page for number in range(100))
     assert "\nFORGED" not in page + digest["text"]
 
 
-def test_critical_finding_is_listed_daily_and_others_weekly(shop: WatchedStack) -> None:
+def test_open_findings_are_listed_weekly(shop: WatchedStack) -> None:
     shop.live["Queue"] = 60
     open_port(shop)
 
     digests = [digest for day in DAYS for digest in run_digest(shop, day)]
 
     assert len(digests) == len(DAYS)
-    assert digests[0]["subject"].startswith("CRITICAL [digest] Driftwarden: still open: port 22")
+    assert digests[6]["subject"].startswith("CRITICAL [digest] Driftwarden: still open: port 22")
+    assert [n for n, digest in enumerate(digests) if "port 22" in digest["text"]] == [0, 6, 13]
     assert [n for n, digest in enumerate(digests) if "VisibilityTimeout" in digest["text"]] == [6, 13]
 
 
@@ -355,7 +463,8 @@ def test_unreadable_object_is_named_and_the_rest_is_sent(shop: WatchedStack, key
 
     assert all(part in digest["text"] for part in (f"s3://reports/{key}", fault, "role Tuner"))
     assert key in DigestState.parse(shop.objects[DIGEST_STATE_KEY]).problems[0], "doctor reports it"
-    assert "planted-secret" not in str(digest) + read_full_digest(shop, digest)
+    assert "planted-secret" not in str(digest) + read_digest_page(shop, digest)
+    assert f"s3://reports/{key}" in read_digest_page(shop, digest)
     assert (key not in shop.objects) == (fault == "corrupt" and key.startswith(DIGEST_QUEUE))
 
 
@@ -381,4 +490,15 @@ def test_later_edits_of_a_scheduled_scan_reach_the_digest(shop: WatchedStack) ->
     (digest,) = run_digest(shop)
 
     assert len(alerts) == 1
-    assert "Queue VisibilityTimeout in Shop: set 2 times by an unknown author" in digest["text"]
+    assert "; set 2 times by an unknown author" in digest["text"]
+
+
+def test_queued_change_has_the_reason_for_its_severity(shop: WatchedStack) -> None:
+    shop.scan()
+    for timeout in (60, 90):
+        shop.live["Queue"] = timeout
+        shop.scan(scheduledTime=datetime.now(UTC).isoformat())
+
+    (key,) = list_queue(shop)
+    (finding,) = json.loads(shop.objects[HISTORY])["findings"]
+    assert [change.reason for change in ChangeBatch.parse(shop.objects[key]).changes] == [finding["reason"]]

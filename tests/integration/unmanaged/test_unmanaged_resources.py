@@ -100,7 +100,7 @@ def test_digest_has_one_line_for_each_author(fleet: CreationFleet) -> None:
     (digest,) = run_digest(fleet.account)
     lines = [(line["author"], line["findingCount"]) for line in digest["digest"] if "set" in line["counts"]]
     assert lines == [("mallory", 1), ("role Terraform", 2)]
-    assert "2 resources outside any stack, created by role Terraform" in digest["text"]
+    assert "created outside any stack; by role Terraform" in digest["text"]
 
 
 def test_later_critical_edit_alerts_with_its_own_author(fleet: CreationFleet) -> None:

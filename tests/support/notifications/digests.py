@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import html
 import json
 import os
 import re
@@ -26,6 +27,8 @@ CONTEXT: Any = SimpleNamespace(
     aws_request_id="digest",
     get_remaining_time_in_millis=lambda: 900_000,
 )
+_ITEM = re.compile(r'<div class="item \w+" data-level="(\w+)"(.*?)</div>', re.DOTALL)
+_EVENT = re.compile(r'<li data-action="(\w+)"><time datetime="(\S+)">.*</time> (.*)</li>')
 
 
 def run_digest(
@@ -61,9 +64,27 @@ def run_digest(
     return published
 
 
-def read_full_digest(account: Any, digest: Alert) -> str:
-    """Return the text to which a digest links. It has a line for each change, with the finding's id."""
+def read_digest_page(account: Any, digest: Alert) -> str:
+    """Return the HTML page to which a digest links."""
     return str(account.objects[digest["page"].split("/", 3)[3]].decode())
+
+
+def read_full_digest(account: Any, digest: Alert) -> str:
+    """Return each change and open finding of a digest's page as a line of text.
+
+    A line is `  TIME SEVERITY ACTION: PLACE, ID: HEADING; EVENT`.
+    """
+    lines = []
+    for level, item in _ITEM.findall(read_digest_page(account, digest)):
+        heading, place = map(_get_text, re.findall("<p>(.*)</p>", item))
+        finding_id = "".join(re.findall('"detail id">(.*)</code>', item))
+        for action, at, event in _EVENT.findall(item):
+            lines.append(f"  {at} {level} {action}: {place}, {finding_id}: {heading}; {_get_text(event)}\n")
+    return "".join(lines)
+
+
+def _get_text(markup: str) -> str:
+    return html.unescape(re.sub("<[^>]*>", "", markup))
 
 
 def build_change(number: int = 0, **fields: Any) -> QueuedChange:

@@ -134,6 +134,13 @@ class Revisions:
         """Return the edit of a revision, unless it is too old."""
         return next((edit for edit in self.edits if edit.revision == revision), None)
 
+    def find_reason(self, edit: Edit) -> str:
+        """Return the severity's reason for the value that an edit set or ended, or "" if it is not kept."""
+        revision = edit.revision
+        if not edit.live_hash:
+            revision -= 1
+        return next((value.reason for value in self.values if value.revision == revision), "")
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TrackedFinding:

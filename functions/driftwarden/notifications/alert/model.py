@@ -48,6 +48,8 @@ EntryUpdate: TypeAlias = Literal[
 DigestAction: TypeAlias = Literal[
     "set", "undone", "ended", "accepted", "ignored", "stackDeleted", "attributed", "open"
 ]
+DigestSection: TypeAlias = Literal["critical", "changes", "authors", "ends", "open"]
+"""In the order of a digest, whose subject names its first line. `critical` is new since the last digest."""
 
 
 class AlertEntry(JsonModel):
@@ -161,11 +163,12 @@ class AlertCause(JsonModel):
 
 
 class AlertDigestLine(JsonModel):
-    """One author's changes of one property, or the open findings of that property.
+    """One author's changes of one property, or its open findings. All have the same severity and reason.
 
-    `severity`, `logicalId` and `summary` are those of the last of the most severe values, which may be gone.
+    `logicalId`, `summary` and the first of `findingIds` are those of the last value, which may be gone.
     """
 
+    section: DigestSection
     severity: SeverityLevel
     author: _Name = ""
     type: _Text = ""

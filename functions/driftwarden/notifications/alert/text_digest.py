@@ -3,117 +3,103 @@
 from __future__ import annotations
 
 import re
-from typing import Final, get_args
+from typing import Final, NamedTuple, get_args
 
-from driftwarden.compare.severity.unmanaged import RETAINED
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.formatting.truncate import shorten_middle
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.roles import IDENTITY_CENTER_PREFIX
 from driftwarden.core.unmanaged import UNMANAGED_PATH
-from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument, DigestAction
+from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument, DigestAction, DigestSection
 
-_MAX_CHANGE_LINES: Final = 8
-_MAX_OPEN_LINES: Final = 15
-_MAX_LINES_BEFORE_CHANGES: Final = 3
-"""More open critical findings would push the day's news off a phone's screen."""
-_MAX_STACK_NAMES: Final = 2
-_MAX_PART_LENGTH: Final = 100
+
+class Section(NamedTuple):
+    """The title of a section in the email and on the page, and the most lines that the email shows."""
+
+    title: str
+    max_lines: int
+
+
+SECTIONS: Final[dict[DigestSection, Section]] = {
+    "critical": Section("Critical since the last digest", 10),
+    "changes": Section("Changes since the last digest", 8),
+    "authors": Section("Authors of earlier alerts", 5),
+    "ends": Section("Ended or accepted", 5),
+    "open": Section("Still open", 15),
+}
+_MAX_NAMES: Final = 2
+_MAX_PATH_LENGTH: Final = 100
+_MAX_SUMMARY_LENGTH: Final = 200
 _PERMISSION_SET_ROLE: Final = re.compile(rf"{IDENTITY_CENTER_PREFIX}(\S+)_[0-9a-f]{{16}}")
 
 
 def format_digest(document: AlertDocument) -> list[str]:
-    """List the first open critical findings, the changes, and then the other open findings."""
-    changes = [line for line in document.digest if "open" not in line.counts][:_MAX_CHANGE_LINES]
-    still_open = [line for line in document.digest if "open" in line.counts][:_MAX_OPEN_LINES]
-    critical = [line for line in still_open if line.severity is SeverityLevel.CRITICAL]
-    if changes:
-        critical = critical[:_MAX_LINES_BEFORE_CHANGES]
-    sections = {
-        "Critical and still open:": critical,
-        "Changes since the last digest (UTC):": changes,
-        "Still open:": still_open[len(critical) :],
-    }
+    """List the first lines of each section, each followed by its findings' ids."""
     texts: list[str] = []
-    for title, lines in sections.items():
-        if lines and texts:
-            texts.append("")
+    more = document.omitted.get("digest", 0)
+    for name, section in SECTIONS.items():
+        lines = [line for line in document.digest if line.section == name]
         if lines:
-            texts += [title, *map(format_digest_line, lines)]
-    total = len(document.digest) + document.omitted.get("digest", 0)
-    if more := total - len(changes) - len(still_open):
-        texts.append(f"... and {more:,} more in the report.")
-    return texts
+            texts += ["", f"{section.title} (UTC):"]
+        for line in lines[: section.max_lines]:
+            texts.append(_format_line(line))
+            if line.finding_ids:
+                texts.append(f"  {_join_first(line.finding_ids, line.finding_count)}")
+        more += len(lines[section.max_lines :])
+    if more:
+        texts += ["", f"... and {more:,} more in the report."]
+    if document.notes:
+        texts.append("")
+    return texts[1:]
 
 
-def format_digest_line(line: AlertDigestLine) -> str:
-    """Format `LOW  Queue Tags.Cost in Shop: set 2 times by role Tagger, Jan 31 08:15 to 17:40 (summary)`."""
-    level = line.severity.upper()
+def _format_line(line: AlertDigestLine) -> str:
+    """Format `LOW  Queue in Shop: tag Cost was added; set 2 times by role Tagger, Jan 31 08:15 to 17:40`."""
+    stacks = _join_first(line.stacks, line.stack_count)
     if "stackDeleted" in line.counts:
         count = format_count(line.stack_count, "short-lived stack")
-        return f"{level}  {count} deleted: {_format_stacks(line)}, {_format_times(line)}"
+        return f"{count} deleted: {stacks}, {_format_times(line)}"
+    place = f"{line.logical_id} in {stacks}"
+    if line.finding_count > 1:
+        kind = f"{line.type.removeprefix('AWS::')} resources".strip()
+        place = f"{line.finding_count:,} {kind} in {stacks}, such as {line.logical_id}"
+    level = line.severity.upper()
+    if line.section == "ends":
+        level = f"Was {line.severity}"
+    return f"{level}  {place}: {_format_summary(line)}; {_format_events(line)}"
 
-    if line.path == UNMANAGED_PATH and "set" in line.counts:
-        return f"{level}  {summarize_unmanaged(line)}, {_format_times(line)} (last: {line.logical_id})"
 
+def _format_summary(line: AlertDigestLine) -> str:
+    """The summary of an end says only why it ended, so the property is added. An author's can be an undo."""
+    summary = shorten_middle(line.summary, _MAX_SUMMARY_LENGTH)
+    if line.section not in ("authors", "ends") or line.path == UNMANAGED_PATH or line.path in summary:
+        return summary
+    path = shorten_middle(line.path, _MAX_PATH_LENGTH)
+    if "undone" in line.counts:
+        return f"{path} was restored"
+    return f"{path}: {summary}"
+
+
+def _format_events(line: AlertDigestLine) -> str:
     author = ""
     if line.author:
         author = " by " + _PERMISSION_SET_ROLE.sub(r"\1", line.author)
     if "open" in line.counts:
-        events = f"open since {parse_timestamp(line.first_at):%b %d}"
+        text = f"open since {parse_timestamp(line.first_at):%b %d}"
         if author:
-            events += f", set{author}"
-    elif "attributed" in line.counts:
-        events = f"already alerted, changed{author}, {_format_times(line)}"
-    else:
-        events = f"{_format_counts(line)}{author}, {_format_times(line)}"
-    text = f"{level}  {format_property(line)} in {_format_stacks(line)}: {events}"
-    if detail := _find_detail(line):
-        text += f" ({shorten_middle(detail, _MAX_PART_LENGTH)})"
-    return text
+            text += f", set{author}"
+        return text
+    if "attributed" in line.counts:
+        return f"changed{author}, {_format_times(line)}"
+    if line.path == UNMANAGED_PATH and "set" in line.counts:
+        return f"{author.strip()}, {_format_times(line)}"
+    return f"{_format_counts(line)}{author}, {_format_times(line)}"
 
 
-def _find_detail(line: AlertDigestLine) -> str:
-    """Return what the summary adds to the property's name, such as `from 2 to 0`, unless it is critical."""
-    if set(line.counts) == {"undone"}:
-        return ""
-    parts = re.split(rf"{re.escape(line.path)} (?:changed|was set)", line.summary, maxsplit=1)
-    if not line.path or len(parts) == 1 or line.severity is SeverityLevel.CRITICAL:
-        return line.summary
-    consequence, values = parts
-    if not consequence:
-        return values.strip(" ,")
-    if consequence.endswith("(") and values.endswith(")"):
-        return values[:-1].strip()
-    return line.summary
-
-
-def summarize_unmanaged(line: AlertDigestLine) -> str:
-    """Format `3 resources outside any stack, created by role Terraform`."""
-    resources = format_count(line.finding_count, "resource")
-    if line.summary == RETAINED.reason:
-        return f"{resources} left behind by a stack"
-    return f"{resources} outside any stack, created by {line.author}"
-
-
-def format_property(line: AlertDigestLine) -> str:
-    """Format `Orders DelaySeconds` for one resource, or `DelaySeconds of 3 SQS::Queue resources`."""
-    if line.path == UNMANAGED_PATH and line.finding_count > 1:
-        return f"{line.finding_count:,} resources"
-    path = shorten_middle(line.path, _MAX_PART_LENGTH)
-    if line.finding_count <= 1:
-        return f"{line.logical_id} {path}".strip()
-    resources = f"{line.finding_count:,} {line.type.removeprefix('AWS::')} resources"
-    if path:
-        return f"{path} of {resources}"
-    return resources
-
-
-def _format_stacks(line: AlertDigestLine) -> str:
-    names = list(dict.fromkeys(line.stacks))[:_MAX_STACK_NAMES]
-    text = ", ".join(names)
-    if more := line.stack_count - len(names):
+def _join_first(names: list[str], total: int) -> str:
+    shown = list(dict.fromkeys(names))[:_MAX_NAMES]
+    text = ", ".join(shown)
+    if more := total - len(shown):
         text += f" and {more:,} more"
     return text
 

@@ -1,35 +1,33 @@
-"""Describes a digest as an `AlertDocument`, and as the stored text that has all its lines."""
+"""Describes a digest as an `AlertDocument`."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from io import BytesIO
 from typing import Final
 
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE
 from driftwarden.core.formatting.names import format_count, truncate_list
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.core.unmanaged import UNMANAGED_PATH
+from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.notifications.alert.build import list_stack_groups
 from driftwarden.notifications.alert.entries import EntryLists
 from driftwarden.notifications.alert.message import MAX_BYTES, Headline, format_subject
 from driftwarden.notifications.alert.model import AlertChange, AlertDigestLine, AlertDocument
 from driftwarden.notifications.alert.render import render_alert
-from driftwarden.notifications.alert.text_digest import (
-    format_digest_line,
-    format_property,
-    summarize_unmanaged,
-)
-from driftwarden.notifications.digest.lines import UNKNOWN_AUTHOR, Line
+from driftwarden.notifications.digest.lines import Line
+from driftwarden.reports.sentence import format_name, format_property, remove_details
 from driftwarden.reports.storage.location import ReportLocation
 
 _LINE_LIMITS: Final = (60, 30, 10, 3, 1)
-"""The numbers of lines of changes, and of open findings, to try until the message fits."""
+"""The numbers of lines in each section to try until the message fits."""
 _MAX_NAMES: Final = 5
 _MAX_UNREADABLE: Final = 3
+_UNRATED_SECTIONS: Final = ("authors", "ends")
+"""Their lines are no new risk, so a subject that names one has no severity."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,16 +35,18 @@ class DigestMessage:
     """One day's digest for one recipient.
 
     Attributes:
-        lines: Most severe first.
+        lines: The result of `Digest.select_lines`.
+        is_weekly: It lists the findings that are still open. On other days it counts the critical ones.
         labels: How the lines name each stack (see `label_stacks`).
         unreadable: A sentence about each object that could not be read.
         has_drift: Whether any of the recipient's findings is open, even if no line has it.
-        page: Where the result of `render_page` is stored.
+        page: Where its HTML page is stored.
     """
 
     deployment: str
     owner: str
     lines: Sequence[Line]
+    is_weekly: bool
     labels: Mapping[StackId, str]
     unreadable: Sequence[str]
     has_drift: bool
@@ -60,32 +60,21 @@ class DigestMessage:
                 break
         return document
 
-    def render_page(self) -> bytes:
-        """Return every line as UTF-8 text, each followed by its changes or findings."""
-        page = BytesIO()
-        page.write(f"Digest of {self.deployment}. Times are in UTC, and say when a scan saw it.\n".encode())
-        for sentence in self.unreadable:
-            page.write(f"{sentence}\n".encode())
-        for line in self.lines:
-            page.write(f"\n{format_digest_line(_describe_line(line, self.labels))}\n".encode())
-            for entry in sorted(line.entries, key=lambda entry: entry.at):
-                page.write(f"  {entry.format()}\n".encode())
-        return page.getvalue()
-
     def _build_document(self, limit: int) -> AlertDocument:
-        changes = [line for line in self.lines if not line.is_open]
-        still_open = [line for line in self.lines if line.is_open]
-        shown = [*changes[:limit], *still_open[:limit]]
+        listed = [line for line in self.lines if self.is_weekly or line.section != "open"]
+        sections = group_by(listed, lambda line: line.section)
+        shown = [_describe_line(line, self.labels) for own in sections.values() for line in own[:limit]]
         lists = EntryLists()
-        if len(shown) < len(self.lines):
-            lists.omitted["digest"] = len(self.lines) - len(shown)
+        if len(shown) < len(listed):
+            lists.omitted["digest"] = len(listed) - len(shown)
 
         entries = [entry for line in self.lines for entry in line.entries]
         stacks = list(dict.fromkeys(entry.stack for entry in entries))
-        levels = {entry.severity for entry in entries if entry.action in ("set", "open")}
-        severity = min(levels, key=lambda level: level.rank, default=None)
-        headline = self._build_headline(changes, still_open)
-        has_news = bool(changes or self.unreadable)
+        severity = None
+        if shown and shown[0].section not in _UNRATED_SECTIONS:
+            severity = shown[0].severity
+        subject, headline = self._format_subject(severity, self._list_headlines(shown))
+        has_news = bool(sections.keys() - {"open"} or self.unreadable)
         change: AlertChange = "changed" if has_news else "persisting"
         return AlertDocument(
             schema_version=5,
@@ -94,8 +83,8 @@ class DigestMessage:
             change=change,
             repeat=not has_news,
             exit_status=self._get_exit_status(),
-            subject=format_subject(severity or "info", "digest", self.owner or self.deployment, headline),
-            headline=headline.format(),
+            subject=subject,
+            headline=headline,
             owner=self.owner,
             sender=self.deployment,
             stack_count=len(stacks),
@@ -104,8 +93,8 @@ class DigestMessage:
             updates=Counter(entry.action for entry in entries if entry.action != "open"),
             severities=Counter(entry.severity for entry in entries),
             causes=[],
-            digest=[_describe_line(line, self.labels) for line in shown],
-            notes=truncate_list(self.unreadable, _MAX_UNREADABLE),
+            digest=shown,
+            notes=self._list_notes(),
             next_steps=[f"Open findings: {format_cli_command(self.deployment, 'status')}"],
             page=self.page.uri,
             link=self.page.console_url,
@@ -119,19 +108,45 @@ class DigestMessage:
             return INCOMPLETE
         return CLEAN
 
-    def _build_headline(self, changes: Sequence[Line], still_open: Sequence[Line]) -> Headline:
-        """Name the most severe change. Without one, name the most severe open finding."""
-        if changes:
-            counts = _format_more(len(changes) - 1)
-            critical = [line for line in still_open if line.key.level is SeverityLevel.CRITICAL]
-            if critical:
-                counts += f", {_count_entries(critical):,} critical open"
-            return _summarize_change(_describe_line(changes[0], self.labels))._replace(counts=counts)
-        if still_open:
-            entry = still_open[0].leading_entry
-            counts = _format_more(_count_entries(still_open) - 1)
-            return Headline(f"still open: {entry.summary}", self.labels[entry.stack], counts)
-        return Headline(f"{format_count(len(self.unreadable), 'object')} could not be read")
+    def _count_critical(self, *sections: str) -> int:
+        lines = [line for line in self.lines if line.key.level is SeverityLevel.CRITICAL]
+        return sum(len(line.entries) for line in lines if line.key.section in sections)
+
+    def _list_notes(self) -> list[str]:
+        notes = truncate_list(self.unreadable, _MAX_UNREADABLE)
+        older = self._count_critical("open")
+        if older and not self.is_weekly:
+            notes.insert(0, f"Still open: {format_count(older, 'older critical finding')}.")
+        return notes
+
+    def _list_headlines(self, lines: Sequence[AlertDigestLine]) -> list[Headline]:
+        """List the ways to name the first line and count the open critical findings, the fullest first."""
+        text = "no changes"
+        places = [""]
+        named = 0
+        if lines:
+            text = _summarize_line(lines[0])
+            places = _list_places(lines[0])
+            if "open" in lines[0].counts and lines[0].severity is SeverityLevel.CRITICAL:
+                named = lines[0].finding_count
+        elif self.unreadable:
+            text = f"{format_count(len(self.unreadable), 'object')} could not be read"
+        critical = self._count_critical("critical", "open")
+        counts = ""
+        if critical > named:
+            counts = f"; {critical:,} critical open"
+        headlines = [Headline(text, place, count) for count in (counts, "") for place in places]
+        return [*headlines, Headline(text, counts=counts), Headline(text)]
+
+    def _format_subject(
+        self, severity: SeverityLevel | None, headlines: Sequence[Headline]
+    ) -> tuple[str, str]:
+        """Return the subject with the first headline that fits uncut, and the text of the first of all."""
+        for headline in headlines:
+            subject = format_subject(severity or "info", "digest", self.owner or self.deployment, headline)
+            if subject.endswith(headline.format()):
+                break
+        return subject, headlines[0].format()
 
 
 def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine:
@@ -140,6 +155,7 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
     stacks = list(dict.fromkeys(entry.stack for entry in entries))
     finding_ids = list(dict.fromkeys(entry.finding_id for entry in entries if entry.finding_id))
     return AlertDigestLine(
+        section=line.section,
         severity=leading.severity,
         author=line.key.author,
         type=line.key.resource_type,
@@ -156,33 +172,29 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
     )
 
 
-def _summarize_change(line: AlertDigestLine) -> Headline:
+def _summarize_line(line: AlertDigestLine) -> str:
+    """Only a finding's sentence is quoted. Whoever edits or accepts chooses the names and the reasons."""
     if "stackDeleted" in line.counts:
-        return Headline(f"{format_count(line.stack_count, 'short-lived stack')} deleted")
-    if line.path == UNMANAGED_PATH and "set" in line.counts:
-        return Headline(summarize_unmanaged(line))
-    place = line.stacks[0]
+        return f"{format_count(line.stack_count, 'short-lived stack')} deleted"
+    if line.section == "authors":
+        return "the author of an earlier alert is known"
+    if line.section == "ends":
+        (action,) = line.counts
+        return f"drift of {format_property(line.path)} {action}"
+    if line.section == "open":
+        return f"still open: {remove_details(line.summary)}"
+    return remove_details(line.summary)
+
+
+def _list_places(line: AlertDigestLine) -> list[str]:
+    """List the ways to say where a line's findings are, such as `Queue in Shop` and `Queue`."""
+    if "stackDeleted" in line.counts:
+        return [""]
     if line.stack_count > 1:
-        place = format_count(line.stack_count, "stack")
-    name = line.path or format_property(line)
-    if "attributed" in line.counts:
-        return Headline(f"earlier alert on {name}: the author is {line.author}", place)
-    verb = "restored"
-    if "set" in line.counts:
-        verb = "changed"
-    if line.author == UNKNOWN_AUTHOR:
-        return Headline(f"{name} {verb}", place)
-    if line.author:
-        return Headline(f"{name} {verb} by {line.author}", place)
-    (action,) = line.counts
-    return Headline(f"drift of {name} {action}", place)
-
-
-def _count_entries(lines: Sequence[Line]) -> int:
-    return sum(len(line.entries) for line in lines)
-
-
-def _format_more(count: int) -> str:
-    if not count:
-        return ""
-    return f", {count:,} more"
+        return [format_count(line.stack_count, "stack")]
+    name = format_name(line.logical_id, "a resource")
+    if line.finding_count > 1:
+        name = format_count(line.finding_count, "resource")
+    if line.stacks == [UNMANAGED_STACK]:
+        return [name]
+    return [f"{name} in {format_name(line.stacks[0], 'a stack')}", name]

@@ -1,39 +1,44 @@
-"""Groups changes and open findings into the lines of a digest, without I/O."""
+"""Groups changes and open findings into the lines of a digest, without I/O.
+
+For another kind of line, add a `DigestSection`, its title in `alert/text_digest.py`, and a function like
+`describe_open_finding`.
+"""
 
 from __future__ import annotations
 
+import hashlib
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, get_args
 
-from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
-from driftwarden.notifications.alert.model import DigestAction
+from driftwarden.notifications.alert.model import DigestAction, DigestSection
 from driftwarden.notifications.digest.queue import QueuedChange
 from driftwarden.notifications.digest.state import BatchPart
 from driftwarden.reports.sentence import remove_details
 
 UNKNOWN_AUTHOR: Final = "an unknown author"
+_SECTIONS: Final = get_args(DigestSection)
 
 
 class LineKey(NamedTuple):
-    """What the entries of one line share.
+    """What the entries of one line share, so that one of them can be the example for all.
 
     Attributes:
-        action: `set` also stands for `undone`, so that an author's edits of a property share a line.
-        level: Only for open findings, because a daily digest has just the critical ones.
+        reason: Why the findings have their severity, or why they ended. It is compared, and never shown.
     """
 
-    action: DigestAction
-    author: str
-    resource_type: str
-    path: str
+    section: DigestSection
+    author: str = ""
+    resource_type: str = ""
+    path: str = ""
     level: SeverityLevel | None = None
+    reason: str = ""
 
 
 class DigestEntry(NamedTuple):
@@ -47,29 +52,25 @@ class DigestEntry(NamedTuple):
     finding_id: str
     summary: str
 
-    def format(self) -> str:
-        """Return the entry's line in the stored digest."""
-        names = (self.stack.description, self.logical_id, self.finding_id)
-        place = ", ".join(filter(None, names))
-        return escape_controls(f"{self.at} {self.severity} {self.action}: {place}: {self.summary}")
-
 
 @dataclass(slots=True)
 class Line:
-    """The entries of one author and property."""
+    """The entries of one author, property and reason."""
 
     key: LineKey
     entries: list[DigestEntry] = field(default_factory=list)
 
     @property
-    def is_open(self) -> bool:
-        """Whether it has open findings instead of changes."""
-        return self.key.action == "open"
+    def section(self) -> DigestSection:
+        """An undo is with the ends, unless its author also set a value."""
+        if all(entry.action == "undone" for entry in self.entries):
+            return "ends"
+        return self.key.section
 
     @property
     def leading_entry(self) -> DigestEntry:
-        """The last of the most severe values, even if it is gone."""
-        return max(self.entries, key=lambda entry: (-entry.severity.rank, entry.action == "set", entry.at))
+        """The last value, even if it is gone. Without a value, the last of the most severe entries."""
+        return max(self.entries, key=lambda entry: (entry.action == "set", -entry.severity.rank, entry.at))
 
     def count_actions(self) -> Counter[DigestAction]:
         """Count the entries of each action."""
@@ -83,15 +84,17 @@ class Digest:
     Attributes:
         unreadable: A sentence about each object that could not be read.
         parts: The parts of the queue that concern it, including those that it has received.
+        critical_values: The result of `hash_value` for each of its open critical findings.
     """
 
     lines: dict[LineKey, Line] = field(default_factory=dict)
     unreadable: list[str] = field(default_factory=list)
     parts: set[BatchPart] = field(default_factory=set)
+    critical_values: set[str] = field(default_factory=set)
 
     @property
     def has_open_findings(self) -> bool:
-        return any(line.is_open for line in self.lines.values())
+        return any(key.section in ("critical", "open") for key in self.lines)
 
     def add(self, key: LineKey, entry: DigestEntry) -> None:
         """Add an entry to its line."""
@@ -100,25 +103,26 @@ class Digest:
         self.lines[key].entries.append(entry)
 
     def select_lines(self, *, is_weekly: bool) -> list[Line]:
-        """List the changes and the open findings that are due, most severe first."""
+        """List the lines that are due, by section and then by severity."""
         due = [
             line
-            for line in self.lines.values()
-            if is_weekly or not line.is_open or line.key.level is SeverityLevel.CRITICAL
+            for key, line in self.lines.items()
+            if is_weekly or key.section != "open" or key.level is SeverityLevel.CRITICAL
         ]
         return sorted(due, key=_rank_line)
 
 
 def describe_change(change: QueuedChange) -> tuple[LineKey, DigestEntry]:
     """Return a queued change as an entry, with the key of its line."""
-    key = LineKey(change.action, "", _get_line_type(change.resource_type, change.path), change.path)
+    resource_type = _get_line_type(change.resource_type, change.path)
     author = " or ".join(sorted(change.authors)) or UNKNOWN_AUTHOR
+    key = LineKey("changes", author, resource_type, change.path, change.severity, change.reason)
     if change.action == "stackDeleted":
-        key = LineKey(change.action, "", "", "")  # The ends of the stacks' findings share this line.
-    elif change.action in ("set", "undone"):
-        key = key._replace(action="set", author=author)
+        key = LineKey("ends")  # The ends of the stacks' findings share this line.
     elif change.action == "attributed":
-        key = key._replace(author=author)
+        key = key._replace(section="authors")
+    elif change.action not in ("set", "undone"):
+        key = key._replace(section="ends", author="", reason=f"{change.action} {change.summary}")
     entry = DigestEntry(
         at=change.seen_at,
         action=change.action,
@@ -136,11 +140,13 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
     author = ""
     if finding.attribution.author:
         author = " or ".join(sorted(writer.name for writer in finding.attribution.author.writers))
+    accounts = ", ".join(finding.value.other_accounts)
     summary = finding.description
-    if finding.assessment.rule == FOREIGN_ACCOUNT_RULE and finding.value.other_accounts:
-        summary = f"{remove_details(summary)}: {', '.join(finding.value.other_accounts)}"
+    if finding.assessment.rule == FOREIGN_ACCOUNT_RULE and accounts:
+        summary = f"{remove_details(summary)} ({accounts})"
+    doubt = ""
     if finding.state is FindingState.UNKNOWN:
-        summary += ", which the last scan could not check"
+        doubt = " (the last scan could not check it)"
     entry = DigestEntry(
         at=finding.timeline.first_seen,
         action="open",
@@ -148,11 +154,16 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
         stack=stack,
         logical_id=finding.logical_id,
         finding_id=finding.get_id(stack),
-        summary=summary,
+        summary=summary + doubt,
     )
-    return LineKey(
-        "open", author, _get_line_type(finding.type, finding.path), finding.path, finding.level
-    ), entry
+    resource_type = _get_line_type(finding.type, finding.path)
+    reason = f"{finding.assessment.reason} {accounts}{doubt}"
+    return LineKey("open", author, resource_type, finding.path, finding.level, reason), entry
+
+
+def hash_value(finding: TrackedFinding) -> str:
+    """Return a hash that changes when an open finding gets another value, or opens again."""
+    return hashlib.sha256(f"{finding.fingerprint} {finding.timeline.first_seen}".encode()).hexdigest()[:16]
 
 
 def label_stacks(stacks: Iterable[StackId]) -> dict[StackId, str]:
@@ -181,7 +192,7 @@ def _get_line_type(resource_type: str, path: str) -> str:
     return resource_type
 
 
-def _rank_line(line: Line) -> tuple[int, bool, int, str]:
-    """Within a severity, edits come first. A rare one comes before a routine one, which may then be cut."""
+def _rank_line(line: Line) -> tuple[int, int, int, str]:
+    """Within a severity, a rare edit comes before a routine one, which may then be cut."""
     leading = line.leading_entry
-    return leading.severity.rank, line.key.action != "set", len(line.entries), leading.at
+    return _SECTIONS.index(line.section), leading.severity.rank, len(line.entries), leading.at

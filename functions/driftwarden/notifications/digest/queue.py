@@ -35,6 +35,7 @@ class QueuedChange(LenientModel, StackFieldsMixin):
         owner: The stack's owner, who may have no topic; or "".
         authors: Who made it, such as `role Release`. Empty if that is unknown, or the action has no author.
         summary: For `set`, a sentence about the finding. Otherwise, why it ended.
+        reason: Why the value that was set or ended has its severity, if that is still known.
     """
 
     id: str
@@ -52,6 +53,7 @@ class QueuedChange(LenientModel, StackFieldsMixin):
     path: str = ""
     authors: list[str] = Field(default=[])
     summary: str = ""
+    reason: str = ""
 
 
 class ChangeBatch(VersionedModel):

@@ -47,11 +47,13 @@ class RecipientRecord(LenientModel):
         claimed_on: The last day on which a digest may have been published.
         claimed_by: Identifies the invocation that claimed that day.
         batches: The names of the parts of the queue that it has received (see `BatchPart`).
+        critical_values: The open critical findings of its last digest (see `hash_value`).
     """
 
     claimed_on: _Day | None = None
     claimed_by: str = ""
     batches: list[str] = Field(default=[])
+    critical_values: list[str] = Field(default=[])
 
 
 class DigestState(VersionedModel):
@@ -130,12 +132,16 @@ class DigestStateStore:
         """Let a retry publish the digest that this invocation could not."""
         self._update(lambda state: state.update_recipient(recipient, claimed_on=None))
 
-    def record_delivery(self, recipient: str, batches: Collection[str]) -> None:
-        """Record that a recipient has these parts of the queue, and any weekly list that was due."""
+    def record_delivery(
+        self, recipient: str, batches: Collection[str], critical_values: Collection[str]
+    ) -> None:
+        """Record what a recipient has received (see `RecipientRecord`), and any weekly list that was due."""
 
         def record(state: DigestState) -> DigestState:
             due = [name for name in state.weekly_due if name != recipient]
-            state = state.update_recipient(recipient, batches=sorted(batches))
+            state = state.update_recipient(
+                recipient, batches=sorted(batches), critical_values=sorted(critical_values)
+            )
             return state.model_copy(update={"weekly_due": due})
 
         self._update(record)

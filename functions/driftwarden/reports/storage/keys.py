@@ -73,8 +73,8 @@ def build_digest_queue_prefix(stack: StackId) -> str:
 
 
 def build_digest_page_key(day: str, recipient: str) -> str:
-    """Return the key of the full text of a digest. `day` is `YYYY-MM-DD`."""
-    return f"{DIGEST_PAGES}{day}/{encode_segment(recipient)}.txt"
+    """Return the key of a digest's HTML page. `day` is `YYYY-MM-DD`."""
+    return f"{DIGEST_PAGES}{day}/{encode_segment(recipient)}.html"
 
 
 def build_snapshot_key(stack: StackId) -> str:
