@@ -163,7 +163,7 @@ def test_upgrade_has_one_notice_and_alerts_open_findings_again(
     ):
         assert consequence in notice["message"]
     findings = [finding for alert in alerts for finding in alert.get("findings", ())]
-    assert [finding["severity"] for finding in findings if finding["state"] == "new"] == ["critical"]
+    assert [finding["severity"]["level"] for finding in findings if finding["state"] == "new"] == ["critical"]
     assert stack.scan() == []
 
 
