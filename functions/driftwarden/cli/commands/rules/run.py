@@ -97,8 +97,6 @@ def store_rules(options: LocalFileOptions) -> int:
 
 def _parse(session: CommandSession, body: bytes, file: Path) -> RuleFile:
     parsed = parse_rule_file(body, str(file), _get_kind(session))
-    for warning in parsed.warnings:
-        session.out.warn(warning)
     for rule in parsed.rules:
         if problem := find_rule_problem(rule, ()):
             session.out.warn(f"{rule} has no effect: {problem}")
