@@ -39,20 +39,24 @@ export NODE_EXTRA_CA_CERTS ?= $(AWS_CA_BUNDLE)
 export SSL_CERT_FILE ?= $(AWS_CA_BUNDLE)
 endif
 
-# What `make test` runs: the unit tests, and the main path of each handler, of `keep` and of `predeploy`.
-# `make test-slow` runs the others.
+# What `make test` runs: the unit tests, the main path of each handler, of `keep` and of `predeploy`, and the
+# tests that guard the gate's votes, a fleet's schedule and the resources in no stack. `make test-slow` runs the others.
 FAST_TESTS := tests/unit \
 	tests/integration/coordinate_fleet/test_coordinate_fleet.py \
+	tests/integration/coordinate_fleet/test_schedule.py \
 	tests/integration/findings/test_coverage.py \
 	tests/integration/findings/test_destroyed_stacks.py \
 	tests/integration/gate/test_alert_to_revert.py \
+	tests/integration/gate/test_self_approval.py \
+	tests/integration/gate/test_votes.py \
 	tests/integration/keep/test_edit_to_template.py \
 	tests/integration/notifications/test_alert_text.py \
 	tests/integration/predeploy/test_edit_to_verdict.py \
 	tests/integration/process_change_events \
 	tests/integration/scan_stack/test_scan_stack_pipeline.py \
 	tests/integration/send_digest \
-	tests/integration/stop_executions
+	tests/integration/stop_executions \
+	tests/integration/unmanaged
 # The test paths in ARGS, which replace those of the target.
 TEST_PATHS = $(filter tests/%,$(ARGS))
 # Only the slow tests need the emulator, the CDK or the IAM simulator.

@@ -16,6 +16,7 @@ AREAS: Final = {
     "cloudtrail": ("driftwarden/scan/cloudtrail",),
     "findings": ("driftwarden/findings",),
     "notifications": ("driftwarden/notifications",),
+    "unmanaged": ("driftwarden/unmanaged",),
     "plan": ("driftwarden/remediation/plan",),
     "runtime": ("runtime",),
     "handlers": tuple(sorted(path.parent.name for path in FUNCTIONS.glob("*/handler.py"))),

@@ -40,6 +40,7 @@ _CLOCK_USERS: Final = (
     "coordinate_fleet.discover",
     "coordinate_fleet.summary",
     "coordinate_fleet.schedule",
+    "coordinate_fleet.unmanaged",
     "driftwarden.fleet.discovery.marks",
 )
 

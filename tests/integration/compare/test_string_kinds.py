@@ -1,7 +1,8 @@
 """In every resource type, an edit of a string is hidden only where a rule says that both are equivalent.
 
 The sweep samples the string properties of every registry type. Set `DRIFTWARDEN_SWEEP=full` to check all of
-them (about two minutes).
+them (about two minutes). It skips the edits for which the product has a rule, so the other tests limit those
+rules.
 """
 
 from __future__ import annotations
@@ -9,6 +10,8 @@ from __future__ import annotations
 import os
 import random
 from collections.abc import Iterator
+from functools import cache
+from itertools import product
 from typing import Any
 
 import pytest
@@ -70,37 +73,75 @@ def has_equivalence_rule(prop: PropertyContext, string_kind: ComparisonKind | st
     return get_value_kind(prop) is string_kind and (kept or not observed)
 
 
+def is_hidden(name: str, path: tuple[str, ...], pair: tuple[str, str], *, is_captured: bool) -> bool:
+    """Return whether the edit of a property from the first string to the second is no difference."""
+    baseline, live = (wrap_at_path(path, text) for text in pair)
+    capture = baseline if is_captured else None
+    record = ResourceState(
+        logical_id="R", resource_type=name, physical_id="r", properties=baseline, cdkd_capture=capture
+    )
+    context = ComparisonContext(region=REGION, account_id=ACCOUNT, siblings={"R": record})
+    return not compare(record, baseline, live, context).changes
+
+
 def find_missed_edits(name: str, path: tuple[str, ...], prop: PropertyContext) -> Iterator[str]:
-    for string_kind, pairs in EQUIVALENT_BY_KIND.items():
-        for before, after in pairs:
-            baseline, live = wrap_at_path(path, before), wrap_at_path(path, after)
-            for observed in (None, baseline):
-                if has_equivalence_rule(prop, string_kind, observed=observed is not None):
-                    continue
-                record = ResourceState(
-                    logical_id="R",
-                    resource_type=name,
-                    physical_id="r",
-                    properties=baseline,
-                    cdkd_capture=observed,
-                )
-                context = ComparisonContext(region=REGION, account_id=ACCOUNT, siblings={"R": record})
-                if not compare(record, baseline, live, context).changes:
-                    yield f"{name} {'.'.join(path)}: {before!r} -> {after!r}, captured {observed is not None}"
+    for (string_kind, pairs), is_captured in product(EQUIVALENT_BY_KIND.items(), (False, True)):
+        if has_equivalence_rule(prop, string_kind, observed=is_captured):
+            continue
+        for pair in pairs:
+            if is_hidden(name, path, pair, is_captured=is_captured):
+                yield f"{name} {'.'.join(path)}: {pair}, captured {is_captured}"
+
+
+@cache
+def sample_properties(name: str) -> list[tuple[tuple[str, ...], PropertyContext]]:
+    properties = list(iter_string_properties(get_root_context(name)))
+    if FULL:
+        return properties
+    return random.Random(name).sample(properties, min(PER_TYPE, len(properties)))  # noqa: S311
 
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_strings_are_normalized_only_where_a_rule_applies(service: str) -> None:
     missed: list[str] = []
     for name in sorted(list_known_types()):
-        if not name.startswith(f"AWS::{service}::"):
-            continue
-        string_properties = list(iter_string_properties(get_root_context(name)))
-        rng = random.Random(name)  # noqa: S311
-        for path, prop in (
-            string_properties
-            if FULL
-            else rng.sample(string_properties, min(PER_TYPE, len(string_properties)))
-        ):
-            missed.extend(find_missed_edits(name, path, prop))
+        if name.startswith(f"AWS::{service}::"):
+            for path, prop in sample_properties(name):
+                missed.extend(find_missed_edits(name, path, prop))
     assert missed == []
+
+
+@pytest.mark.parametrize(
+    ("name", "path", "kinds"),
+    [
+        ("Lambda::Function", "Description", set()),
+        ("Lambda::Function", "Environment.Variables.ROLE_ARN", set()),
+        ("SSM::Parameter", "Value", set()),
+        ("SQS::Queue", "Tags.*.Value", set()),
+        ("Lambda::Function", "Role", {ComparisonKind.RESOURCE}),
+        ("EC2::Subnet", "CidrBlock", {ComparisonKind.NETWORK}),
+        ("Events::Rule", "ScheduleExpression", {ComparisonKind.SCHEDULE}),
+        ("Lambda::Permission", "Principal", {ComparisonKind.PRINCIPAL}),
+        ("ECS::TaskDefinition", "Cpu", {ComparisonKind.UNITS}),
+        ("RDS::DBInstance", "EngineVersion", {"version"}),
+    ],
+)
+def test_known_property_hides_only_the_edits_of_its_kind(name: str, path: str, kinds: set[str]) -> None:
+    hidden = set()
+    for string_kind, pairs in EQUIVALENT_BY_KIND.items():
+        if any(is_hidden(f"AWS::{name}", tuple(path.split(".")), pair, is_captured=False) for pair in pairs):
+            hidden.add(string_kind)
+    # Whether case and the layout of JSON count depends on more than the kind.
+    if kinds:
+        hidden -= {"case", "json"}
+    assert hidden == kinds
+
+
+def test_rules_exempt_only_a_part_of_the_sweep() -> None:
+    """Most strings can hold JSON. Of the others, many are enums or name a resource, and few have a format."""
+    limits = {"json": 0.95, "case": 0.45, ComparisonKind.RESOURCE: 0.3}
+    properties = [prop for name in list_known_types() for _, prop in sample_properties(name)]
+    assert len(properties) > 1_000
+    for string_kind, is_captured in product(EQUIVALENT_BY_KIND, (False, True)):
+        exempt = sum(has_equivalence_rule(prop, string_kind, observed=is_captured) for prop in properties)
+        assert exempt <= limits.get(string_kind, 0.06) * len(properties), string_kind

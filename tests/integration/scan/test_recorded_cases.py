@@ -95,6 +95,21 @@ def parse_metrics(pattern: str, line: str) -> tuple[int, ...]:
     return tuple(int(number) for number in result.groups())
 
 
+def check_all_right(lines: list[str]) -> None:
+    """Check that a scorer has scored some cases, and names no fault."""
+    *faults, summary = lines
+    right, total = parse_metrics(r"right (\d+) of (\d+)", summary)
+    assert faults == []
+    assert right == total > 0
+
+
+def test_recordings_and_corpora_are_found() -> None:
+    """The tests that have them as parameters would otherwise be skipped."""
+    recorded = {file.stem.replace("__", "::") for file in RECORDINGS}
+    assert {"AWS::IAM::Role", "AWS::S3::Bucket", "AWS::SQS::Queue"} <= recorded.intersection(DECLARED)
+    assert list(CORPUS.glob("*.jsonl"))
+
+
 @cache
 def load_reader_scorer() -> dict[str, Any]:
     """Return the globals of the reader scoring script."""
@@ -108,6 +123,8 @@ def test_reader_returns_everything_cdkd_read(file: Path, monkeypatch: pytest.Mon
     use_fake_credentials(monkeypatch)
     scorer = load_reader_scorer()
     cases = [case for case in json.loads(file.read_text()) if case["resourceType"] in DECLARED]
+    if not cases:
+        pytest.skip("this type has no reader of its own")
     lines = [(case["id"], verdict) for case in cases if (verdict := _score_case(scorer, case, monkeypatch))]
     assert [name for name, _ in lines] == LOSSY_RECORDINGS.get(file.stem, []), lines
 
@@ -182,6 +199,7 @@ def test_corpus_has_no_false_alarms_misses_or_leaks(corpus: str) -> None:
     *details, line = run_scorer(TOOLS / "score_compare.py", CORPUS / f"{corpus}.jsonl", "--command", command)
     missed = {text.split()[1] for text in details if text.startswith("miss ")}
     assert missed <= EXPECTED_MISSES.keys()
+    assert parse_metrics(r"^cases (\d+)", line) > (0,)
     assert parse_metrics(r"unanswered (\d+)", line) == (0,)
     assert parse_metrics(r"false alarms (\d+)", line) == (0,)
     assert parse_metrics(r"  misses (\d+)", line) == (len(missed),)
@@ -268,28 +286,27 @@ def test_untouched_readbacks_have_no_undeclared_values() -> None:
 
 
 def test_children_that_services_create_are_quiet() -> None:
-    *faults, _ = run_scorer(TOOLS / "score_recordings.py", CORPUS / "open" / "service-children.jsonl")
-    assert faults == []
+    cases = CORPUS / "open" / "service-children.jsonl"
+    check_all_right(run_scorer(TOOLS / "score_recordings.py", cases))
 
 
 @pytest.mark.parametrize("name", ["severity", "severity-2", "severity-3"])
 def test_severities_are_right(name: str) -> None:
-    *faults, _ = run_scorer(TOOLS / "score_severity.py", CORPUS / "open" / f"{name}.jsonl")
-    assert faults == []
+    cases = CORPUS / "open" / f"{name}.jsonl"
+    check_all_right(run_scorer(TOOLS / "score_severity.py", cases))
 
 
 @pytest.mark.parametrize("name", ["event-cases", "event-cases-2"])
 def test_every_write_starts_a_scan_by_the_next_run(name: str) -> None:
     *_, summary = run_scorer(TOOLS / "score_events.py", CORPUS / "open" / f"{name}.jsonl")
     right, total = parse_metrics(r"right (\d+) of (\d+)", summary)
-    assert right == total
+    assert right == total > 0
 
 
 @pytest.mark.parametrize("corpus", ["first-scan", "first-scan-2", "reported-7-readers"])
 def test_first_scans_are_right(corpus: str) -> None:
     cases, fillers = CORPUS / "open" / f"{corpus}.jsonl", Path(__file__).with_name("child_fillers.json")
-    *faults, _ = run_scorer(TOOLS / "score_recordings.py", cases, "--fillers", fillers)
-    assert faults == []
+    check_all_right(run_scorer(TOOLS / "score_recordings.py", cases, "--fillers", fillers))
 
 
 @pytest.mark.parametrize(
@@ -297,9 +314,7 @@ def test_first_scans_are_right(corpus: str) -> None:
     [("score_reverts.py", "revert-cases.jsonl"), ("score_reverts_2.py", "revert-cases-2.jsonl")],
 )
 def test_reverts_send_requests_that_aws_accepts(scorer: str, cases: str) -> None:
-    *faults, summary = run_scorer(TOOLS / scorer, CORPUS / "open" / cases)
-    right, total = parse_metrics(r"right (\d+) of (\d+)", summary)
-    assert (faults, right) == ([], total)
+    check_all_right(run_scorer(TOOLS / scorer, CORPUS / "open" / cases))
 
 
 def test_real_aws_responses_are_read_and_compared() -> None:
@@ -307,4 +322,5 @@ def test_real_aws_responses_are_read_and_compared() -> None:
     cases = CORPUS / "open" / "aws-responses-2.jsonl"
     *faults, summary = run_scorer(TOOLS / "score_recordings.py", cases, "--fillers", fillers)
     assert parse_metrics(r"unrecorded (\d+)", summary) == (0,)
+    assert parse_metrics(r"right (\d+)", summary) > (0,)
     assert faults == []

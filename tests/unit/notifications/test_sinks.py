@@ -209,3 +209,13 @@ class TestEvents:
         )
         assert len(sizes) == 1
         assert sizes[0] < 200_000
+
+
+def test_sink_gets_no_end_of_a_finding_that_it_never_had(
+    scan: SinkHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as patch:
+        patch.setattr("driftwarden.notifications.sinks.base.MAX_UPDATES_PER_SCAN", 0)
+        scan(make_drifted())
+    scan(make_clean())
+    assert (_get_hub_states(scan), _receive_events(scan)) == ([], [])

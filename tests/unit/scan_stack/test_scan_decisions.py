@@ -19,6 +19,7 @@ from runtime.scan_event import ScanEvent
 from scan_stack import partial
 from scan_stack.partial import MAX_POSTPONEMENTS, ScanSkipped
 from scan_stack.response import build_response
+from scan_stack.run import _save_snapshot
 from scan_stack.selection import list_read_services, select_resources
 from tests.support.findings.scans import DEPLOYING, FAILED, ONLY_OTHER, make_edited_queue, make_scan
 from tests.support.notifications.builders import (
@@ -240,3 +241,19 @@ def test_invocation_fails(fields: Any, outcome: Any) -> None:
 def test_response(fields: Any, history: Any, outcome: Any, expected: dict[str, Any]) -> None:
     response = respond(make_scan(**fields), history, **outcome)
     assert {name: response.get(name) for name in expected} == expected
+
+
+@table(
+    "fields, saves",
+    {
+        "full scan": ({}, [{"is_partial": False}]),
+        "partial scan": (ONLY_OTHER, [{"is_partial": True}]),
+        "during a deploy": (DEPLOYING, []),
+        "failed scan": (FAILED, []),
+        "destroyed stack": ({"destroyed": True}, []),
+    },
+)
+def test_snapshot_is_saved_only_with_final_values(fields: Any, saves: Any) -> None:
+    snapshots = Mock()
+    _save_snapshot(snapshots, make_scan(**fields))
+    assert [call.kwargs for call in snapshots.save.call_args_list] == saves

@@ -255,3 +255,12 @@ UNDONE_DURING_DEPLOY = replace(
 def test_value_that_ended_during_a_deploy(fields: Any, source: SourceKind, is_sent: bool) -> None:
     finding = track(replace(UNDONE_DURING_DEPLOY, **fields), None, create_source(), ref=Mock(source=source))
     assert bool(finding.revisions.values) is is_sent
+
+
+@table("is_known, revisions", {"new end": (False, [2]), "end of an earlier scan": (True, [])})
+def test_end_is_recorded_only_by_the_scan_that_finds_it(is_known: bool, revisions: list[int]) -> None:
+    after = FindingHistory(stack="Shop", region="us-east-1", findings=[close()])
+    before = after.model_copy(update={"findings": [close() if is_known else OPEN]})
+    evidence = Mock(document=Mock(findings=[], destroyed=False, started_at=NOW, finished_at=NOW))
+    (finding,) = track_authors(before, after, evidence, create_source()).findings
+    assert [edit.revision for edit in finding.revisions.edits] == revisions

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
+from driftwarden.core.difference import Difference
 from driftwarden.core.model import ResourceState
+from driftwarden.remediation.plan.edit_planner import EditPlanner
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.warnings import RevertWarning
@@ -220,3 +223,12 @@ def test_undeclared_attribute_is_reset_to_its_default() -> None:
     (item,) = resolved.removal.removable
     desired = resolved.apply(DesiredProperties(values=live), [item.path_segments])
     assert desired.values["LoadBalancerAttributes"] == [declared, {**timeout, "Value": "60"}]
+
+
+def test_attribute_without_a_known_default_is_refused() -> None:
+    attributes = [{"Key": "next_year.mode", "Value": "on"}]
+    record = Mock(resource_type="AWS::ElasticLoadBalancingV2::LoadBalancer")
+    result = Mock(record=record, live={"Type": "application", "LoadBalancerAttributes": attributes})
+    planner = EditPlanner(result, Mock(), Mock(), Mock())
+    attempt = planner.plan_unset(Difference(path=("LoadBalancerAttributes",), live=attributes))
+    assert attempt.method.cannot.startswith("the attribute's default is unknown")

@@ -175,6 +175,15 @@ def test_code_is_watched_if_the_next_scan_would_notice_a_change(
     assert bool(verify_code.call_args.args[-1]) is is_watched
 
 
+@pytest.mark.parametrize("saves_snapshots", [True, False])
+def test_first_scan_watches_the_code_only_if_it_saves_the_hash(
+    verify_code: Mock, *, saves_snapshots: bool
+) -> None:
+    scan = Scan(build_record({}, FUNCTION), {"CodeSha256": "a"}).change(code_hash="a")
+    diff(scan, None, saves_snapshots=saves_snapshots)
+    assert bool(verify_code.call_args.args[-1]) is saves_snapshots
+
+
 @pytest.mark.parametrize(
     ("failure", "keeps_earlier"),
     [(FAILURE, False), (replace(FAILURE, is_update=True), True), (replace(FAILURE, uncertain=IT), True)],

@@ -7,8 +7,10 @@ import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
+from botocore.client import BaseClient
 from botocore.exceptions import ClientError, EndpointConnectionError
 from moto import mock_aws
 
@@ -128,7 +130,10 @@ def test_an_arn_is_read_in_its_own_region(clients: Clients, resolve_references: 
     ]
 
 
-def test_ambiguous_and_malformed_references_are_refused_without_a_call(resolve_references: Resolve) -> None:
+def test_ambiguous_and_malformed_references_are_refused_without_a_call(
+    resolve_references: Resolve, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(BaseClient, "_make_api_call", send := Mock())
     results = resolve_references(
         "secretsmanager:twin",
         "ssm:/p",
@@ -139,6 +144,7 @@ def test_ambiguous_and_malformed_references_are_refused_without_a_call(resolve_r
         NotComparedCause.REFUSED
     ] * 3
     assert "full ARN" in get_texts(results)[0]
+    assert send.call_args_list == []
 
 
 def test_unsupported_references_are_unresolved(resolve_references: Resolve) -> None:

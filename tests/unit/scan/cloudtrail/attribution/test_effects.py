@@ -393,3 +393,8 @@ def test_unreadable_request(fields: dict[str, Any], effect: Effect) -> None:
 def test_query_does_not_describe(live: Any) -> None:
     query = build_query(("Layers",), live, ["***"], after="", seen_at="")
     assert (query.scalar_hashes, query.added, query.removed) == ((), (), ())
+
+
+def test_write_of_an_empty_value_can_be_a_removal() -> None:
+    removal = Change("Lambda::Function", ("Description",), ABSENT, "orders")
+    assert rate(removal, "UpdateFunctionConfiguration20150331v2", {"description": ""}) is HIDDEN
