@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Callable, Iterable
+from typing import Final, TypeAlias
 
+from driftwarden.aws.data_actions import is_data_action
 from driftwarden.core.installation import Installation, get_installation, join_advice
 
 READ_ACTION_PATTERN: Final = (
@@ -15,6 +16,11 @@ READ_ACTION_PATTERN: Final = (
 )
 """The actions that `extra_read_actions` accepts."""
 
+WriteAdvisor: TypeAlias = Callable[[str, str], str]
+"""Given the IAM action of a denied request and AWS's message, returns a sentence without a period."""
+
+_UNNAMED: Final = "AWS did not name the missing permission"
+
 # Message formats: IAM User Guide, "Troubleshoot access denied error messages".
 _ACTION: Final = re.compile(r"not authorized to perform:? ([A-Za-z0-9-]+):(\w+)")
 _RESOURCE: Final = re.compile(r'on resource:? "?(arn:[^\s",]*[^\s",.])')
@@ -22,6 +28,8 @@ _OTHER_POLICY: Final = re.compile(
     r"(?:explicit deny in an?|because no) (service control policy|resource control policy"
     r"|resource-based policy|permissions boundary|VPC endpoint policy)"
 )
+_OWN_DENY: Final = "explicit deny in an identity-based policy"
+_OWN_DENY_ADVICE: Final = "A Deny statement in the caller's own policies applies, which no grant overrides"
 # For example "because public policies are prevented by the BlockPublicPolicy setting" (S3 User Guide).
 _PUBLIC_ACCESS_BLOCK: Final = re.compile(r"\bBlockPublic(?:Policy|Acls)\b")
 
@@ -84,14 +92,21 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
 
     if denied := find_denied_action(message):
         names = [denied]
-    else:
+    elif get_installation() is Installation.NONE:
         names = list(actions)
+    else:
+        # A scanner's role is generated from the same actions, apart from those that read data.
+        names = list(filter(is_data_action, actions))
+    if not names:
+        return f"{_UNNAMED}. Check the resource's own policy, and whether you narrowed the scanner's role"
 
     resource = find_denied_resource(message)
     if names == ["kms:Decrypt"]:
         advice = format_key_advice(resource)
     elif names == ["secretsmanager:GetSecretValue"]:
         advice = format_config_advice("secrets", [resource or "<secret ARN>"])
+    elif _OWN_DENY in message:
+        return _OWN_DENY_ADVICE
     elif all(re.fullmatch(READ_ACTION_PATTERN, name) for name in names):
         advice = format_config_advice("extra_read_actions", names)
     elif get_installation() is not Installation.NONE:
@@ -101,22 +116,23 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
     return join_advice(f"Grant {', '.join(names)}", advice)
 
 
-def advise_on_denied_write(action: str, message: str) -> str:
-    """Return one sentence, without a period, that says how to allow a write that needs `action`.
-
-    Args:
-        action: IAM action to suggest if the message names none.
-        message: Text of the access-denied error.
-    """
+def explain_denied_write(message: str) -> str:
+    """Return a sentence, without a period, if AWS's error message shows no action to grant. Otherwise ""."""
     if setting := _PUBLIC_ACCESS_BLOCK.search(message):
         return (
             f"No permission is missing: the resource or its account has the {setting[0]} setting. Turn that "
             "off only if the access must be public, or else change the template"
         )
-    action = find_denied_action(message) or action
-    settings = {"extra_write_actions": [action]}
-    role = find_denied_resource(message)
-    if action == "iam:PassRole" and role:
-        settings["pass_roles"] = [role]
-    advice = get_installation().advise_additions(settings)
-    return describe_other_policy(message) or join_advice(f"Grant {action}", advice)
+    if advice := describe_other_policy(message):
+        return advice
+    if _OWN_DENY in message:
+        return _OWN_DENY_ADVICE
+    if not find_denied_action(message):
+        # IAM names the action if it denies the request itself, so the service checked something else.
+        return f"{_UNNAMED}. Check the caller's access to the other resources that the request names"
+    return ""
+
+
+def advise_on_denied_write(_action: str, message: str) -> str:
+    """The `WriteAdvisor` for a caller whose permissions are unknown, such as a user of the CLI."""
+    return explain_denied_write(message) or f"Grant {find_denied_action(message)}"

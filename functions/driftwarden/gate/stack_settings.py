@@ -12,7 +12,7 @@ from driftwarden.core.errors import GateError
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import Properties, ResourceState, SourceKind, StackRef
 from driftwarden.fleet.deployment.reverts import is_role_missing
-from driftwarden.gate.iam.permission_check import RevertGrants, check_access
+from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial, check_access
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_removal_policy, build_session_policy
 from driftwarden.remediation.apply.revert import Reverter
@@ -100,6 +100,7 @@ class RevertibleStack:
             settings=self._build_scan_settings(self._create_store(clients)),
             timeouts=_TIMEOUTS,
             check_access=self._access_check,
+            advise=partial(advise_on_denial, self.grants),
             get_write_clients=partial(self._create_update_clients, clients.account_id),
             get_removal_clients=self._create_removal_clients,
         )

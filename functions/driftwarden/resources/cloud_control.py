@@ -14,7 +14,6 @@ from functools import cache
 from typing import Any, Final
 
 from driftwarden.aws.denials import (
-    advise_on_denied_write,
     find_denied_action,
 )
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
@@ -138,8 +137,8 @@ def _wait_for_request(update: ResourceUpdate, event: Mapping[str, Any]) -> None:
     code = latest.get("ErrorCode", "")
     message = latest.get("StatusMessage", "")
     text = f"Cloud Control could not update it: {code or latest['OperationStatus']}"
-    if action := find_denied_action(message):
-        message = f"{message}. {advise_on_denied_write(action, message)}"
+    if find_denied_action(message):
+        message = f"{message}. {update.advise_on_denial(message)}"
     if message:
         text = f"{text} ({message})"
 

@@ -11,9 +11,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.aws.denials import advise_on_denied_read, advise_on_denied_write
+from driftwarden.aws.denials import advise_on_denied_read
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.fleet.deployment.lookup import FleetScanTarget
+from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial
 from tests.support.cli.deployment_lookup import OUTPUTS, Requests, deny
 from tests.support.cloudformation.account import CUSTOM, Account
 from tests.support.paths import ROOT
@@ -34,20 +35,21 @@ COMMANDS = (
     [
         (
             Installation.TEMPLATE,
-            "; add `a:GetB,a:GetC` to the parameter ExtraReadActions of Driftwarden's stack",
+            "; add `a:GetItem,a:GetObject` to the parameter ExtraReadActions of Driftwarden's stack",
         ),
-        (Installation.CONFIG_FILE, '"a:GetC"]` in watched-stacks.toml, then run `make deploy`'),
+        (Installation.CONFIG_FILE, '"a:GetObject"]` in watched-stacks.toml, then run `make deploy`'),
         (Installation.CDK_APP, "constructs, then deploy the CDK app that contains Driftwarden"),
-        (Installation.NONE, 'role, that setting is `extra_read_actions = ["a:GetB", "a:GetC"]`'),
+        (Installation.NONE, 'role, that setting is `extra_read_actions = ["a:GetItem", "a:GetObject"]`'),
     ],
 )
 def test_denial_names_what_the_installation_has(
     monkeypatch: pytest.MonkeyPatch, installation: Installation, expected: str
 ) -> None:
     monkeypatch.setenv(INSTALLATION_ENV_VAR, installation)
-    assert advise_on_denied_read(["a:GetB", "a:GetC"], "").endswith(expected)
+    assert advise_on_denied_read(["a:GetItem", "a:GetObject"], "").endswith(expected)
     has_setting = installation in (Installation.CONFIG_FILE, Installation.CDK_APP)
-    assert ("extra_write_actions" in advise_on_denied_write("a:PutB", "")) == has_setting
+    advice = advise_on_denial(RevertGrants(), "a:PutA", "not authorized to perform: a:PutB")
+    assert ("extra_write_actions" in advice) == has_setting
 
 
 def test_user_of_the_template_gets_no_foreign_advice(
@@ -67,7 +69,9 @@ def test_user_of_the_template_gets_no_foreign_advice(
     account.deploy_queue()
     account.set_timeout(120)
     denied = ["SetQueueAttributes"]
-    Requests(monkeypatch).fail = lambda operation, *_: operation in denied and deny(operation)
+    Requests(monkeypatch).fail = lambda operation, *_: (
+        operation in denied and deny(operation, f"not authorized to perform: sqs:{operation}")
+    )
     monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.TEMPLATE)
     alerts = run_scanner()
     texts = {"drift alert": json.dumps(alerts)}

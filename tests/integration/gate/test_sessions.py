@@ -26,8 +26,10 @@ def list_assume_role_calls(gate: GateHarness) -> list[dict[str, Any]]:
 
 
 def get_statement(arguments: dict[str, Any]) -> dict[str, Any]:
-    (statement,) = json.loads(arguments["Policy"])["Statement"]
-    return dict(statement)
+    """Return the statement of the writes. The other one has the reads with which SQS validates them."""
+    reads, writes = json.loads(arguments["Policy"])["Statement"]
+    assert all(action.startswith(("sqs:Get", "sqs:List")) for action in reads["Action"])
+    return dict(writes)
 
 
 def test_each_resource_gets_a_scoped_session(writer: GateHarness) -> None:

@@ -12,8 +12,8 @@ from botocore.exceptions import ClientError
 OUTPUTS = {"DriftwardenDeployment": "Driftwarden", "ReportsBucket": "reports", "ControlBucket": "control"}
 
 
-def deny(operation: str) -> ClientError:
-    return ClientError({"Error": {"Code": "AccessDenied", "Message": "denied"}}, operation)
+def deny(operation: str, message: str = "denied") -> ClientError:
+    return ClientError({"Error": {"Code": "AccessDenied", "Message": message}}, operation)
 
 
 class Requests:

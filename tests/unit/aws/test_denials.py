@@ -10,6 +10,7 @@ from botocore.exceptions import ClientError
 
 from driftwarden.aws.denials import advise_on_denied_read, advise_on_denied_write
 from driftwarden.core.model import ResourceState, SourceKind
+from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial
 from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.reads import Call
@@ -48,11 +49,8 @@ def parse_read_settings(advice: str) -> dict[str, Any]:
             {"secret_kms_key_arns": [KEY]},
         ),
         ("AccessDeniedException", f"{DENIED} a:GetB with an explicit deny in a service control policy", {}),
-        (
-            "AccessDeniedException",
-            "Access denied",
-            {"extra_read_actions": ["lambda:GetAlias", "lambda:GetProvisionedConcurrencyConfig"]},
-        ),
+        ("AccessDeniedException", f"{DENIED} a:GetB with an explicit deny in an identity-based policy", {}),
+        ("AccessDeniedException", "Access denied", {}),
     ],
 )
 def test_denied_cloud_control_read_names_the_action_of_the_handler(
@@ -66,7 +64,12 @@ def test_denied_cloud_control_read_names_the_action_of_the_handler(
 
 def test_every_read_action_can_be_configured() -> None:
     actions = list(list_read_actions(list_known_types()))
-    assert parse_read_settings(advise_on_denied_read(actions, "")) == {"extra_read_actions": actions}
+    ScheduledFleet(name="all", extra_read_actions=actions)
+
+
+def test_denial_that_names_no_action_advises_only_those_that_a_scanner_lacks() -> None:
+    advice = advise_on_denied_read(["cognito-idp:AdminGetUser", "cognito-idp:DescribeUserPool"], "")
+    assert parse_read_settings(advice) == {"extra_read_actions": ["cognito-idp:AdminGetUser"]}
 
 
 @pytest.mark.parametrize(
@@ -84,10 +87,37 @@ def test_denied_reference_names_the_secret_or_its_key(
     assert parse_read_settings(advice) == expected
 
 
-def test_denied_write_names_the_dependent_action() -> None:
-    role = "arn:aws:iam::111122223333:role/worker"
-    advice = advise_on_denied_write("events:PutRule", f"{DENIED} iam:PassRole on resource: {role} because")
-    assert parse_settings(advice) == {"extra_write_actions": ["iam:PassRole"], "pass_roles": [role]}
+ROLE = "arn:aws:iam::111122223333:role/worker"
+PASSING = f"{DENIED} iam:PassRole on resource: {ROLE} because"
+IN_SESSION = "because no session policy allows it"
+
+
+@pytest.mark.parametrize(
+    ("grants", "message", "expected"),
+    [
+        ({}, PASSING, {"extra_write_actions": ["iam:PassRole"], "pass_roles": [ROLE]}),
+        ({"extra_actions": ("iam:PassRole",), "pass_roles": ("other",)}, PASSING, {"pass_roles": [ROLE]}),
+        ({"extra_actions": ("iam:PassRole",)}, PASSING, {}),
+        ({}, f"{DENIED} kms:Encrypt on resource: {KEY}", {"extra_write_actions": ["kms:Encrypt"]}),
+        ({}, f"{DENIED} kms:Encrypt with an explicit deny in an identity-based policy", {}),
+        ({}, f"{DENIED} kms:Encrypt with an explicit deny in a service control policy", {}),
+        ({"extra_actions": ("kms:Encrypt",)}, f"{DENIED} kms:Encrypt {IN_SESSION}", {}),
+        ({}, f"{DENIED} sqs:TagQueue", {}),
+        ({}, f"{DENIED} sqs:TagQueue {IN_SESSION}", {"extra_write_actions": ["sqs:TagQueue"]}),
+        ({}, f"{DENIED} events:PutRule {IN_SESSION}", {}),
+        ({}, "You don't have permission to access the bucket", {}),
+    ],
+)
+def test_denied_write_advises_only_what_is_missing(
+    grants: dict[str, Any], message: str, expected: dict[str, Any]
+) -> None:
+    advice = advise_on_denial(RevertGrants(**grants), "events:PutRule", message)
+    assert parse_settings(advice) == expected
+    assert "events:PutRule" not in advice
+
+
+def test_user_of_the_cli_is_told_the_action_that_aws_names() -> None:
+    assert advise_on_denied_write("events:PutRule", PASSING) == "Grant iam:PassRole"
 
 
 @pytest.mark.parametrize(

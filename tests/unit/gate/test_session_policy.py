@@ -218,14 +218,47 @@ def test_indirect_actions(resource: ResourceState, action: str, arns: tuple[str,
     assert build_grants(resource, SCOPE, ["iam:PassRole"]).get(action) == arns
 
 
-def test_dependent_write_is_not_granted_by_default() -> None:
-    with patch(
-        "driftwarden.gate.iam.session_policy.list_dependent_actions",
-        return_value={"kms:DescribeKey", "kms:CreateGrant"},
-    ):
-        grants = build_grants(make_resource("SQS::Queue", "orders"), SCOPE)
-    assert "kms:DescribeKey" in grants
-    assert "kms:CreateGrant" not in grants
+def test_session_has_the_reads_with_which_a_service_validates_a_request() -> None:
+    grants = build_grants(make_resource("CloudFront::Distribution", "E1"), SCOPE)
+    assert {"cloudfront:GetVpcOrigin", "wafv2:GetWebACL"} <= grants.keys()
+
+
+LOGGED = {"DistributionConfig": {"Logging": {"Bucket": "logs.s3.amazonaws.com"}}}
+ENCRYPTED = {"KmsKeyArn": "arn:aws:kms:eu-central-1:111122223333:key/a"}
+
+
+@table(
+    "kind, desired, live, action, is_granted",
+    {
+        "logs are restored": ("CloudFront::Distribution", LOGGED, {}, "s3:PutBucketAcl", True),
+        "logs stay": (
+            "CloudFront::Distribution",
+            LOGGED,
+            {"DistributionConfig": {**LOGGED["DistributionConfig"], "Comment": "a"}},
+            "s3:PutBucketAcl",
+            False,
+        ),
+        "encrypted variables": (
+            "Lambda::Function",
+            ENCRYPTED,
+            {**ENCRYPTED, "Environment": {"Variables": {"A": "b"}}},
+            "kms:Encrypt",
+            True,
+        ),
+        "another property": (
+            "Lambda::Function",
+            ENCRYPTED,
+            {**ENCRYPTED, "Timeout": 9},
+            "kms:Encrypt",
+            False,
+        ),
+    },
+)
+def test_session_has_a_dependent_write_only_for_a_change_that_needs_it(
+    kind: str, desired: dict[str, Any], live: dict[str, Any], action: str, is_granted: bool
+) -> None:
+    grants = build_grants(make_resource(kind, "it", properties=desired, cdkd_capture=live), SCOPE)
+    assert (action in grants) is is_granted
 
 
 def test_only_the_longest_list_of_arns_becomes_a_wildcard() -> None:

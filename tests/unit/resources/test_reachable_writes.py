@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import pytest
 
 from driftwarden.core.model import ResourceState
+from driftwarden.remediation.permissions.dependent_actions import list_dependent_actions
 from driftwarden.remediation.permissions.write_permissions import (
-    list_dependent_actions,
     list_handler_update_actions,
 )
 from driftwarden.resources import services
@@ -72,4 +72,4 @@ def test_default_handler_actions_are_those_of_the_schema(name: str) -> None:
 
 
 def test_revert_of_a_cache_topic_needs_no_log_permissions() -> None:
-    assert not list_dependent_actions("AWS::ElastiCache::CacheCluster", ["NotificationTopicArn"])
+    assert not list_dependent_actions("AWS::ElastiCache::CacheCluster")

@@ -6,13 +6,16 @@ policies, permissions boundaries or resource policies.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
+from typing import Final
 
+from driftwarden.aws.denials import explain_denied_write, find_denied_action, find_denied_resource
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.installation import Installation, get_installation
 from driftwarden.gate.iam.admin_roles import find_admin_role
+from driftwarden.gate.iam.arn_formats import WILDCARD
 from driftwarden.gate.iam.pass_role import list_service_principals
 from driftwarden.remediation.permissions.actions import list_default_types
 from driftwarden.remediation.permissions.required_access import (
@@ -22,6 +25,8 @@ from driftwarden.remediation.permissions.required_access import (
 )
 from driftwarden.remediation.permissions.write_permissions import PASS_ROLE, list_revert_role_actions
 from driftwarden.remediation.write.update import UpdateContext
+
+_SESSION_DENIAL: Final = "no session policy allows"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -63,16 +68,20 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
     """
 
     def advise_settings(access: Access) -> str:
-        settings = _diff_settings(grants, access, redact, update.record.resource_type)
-        missing = {name: sorted(values) for name, values in settings if values}
-        if not missing:
-            return ""
-        # Only a deployment has a revert role.
-        return get_installation(Installation.CONFIG_FILE).advise_additions(missing)
+        missing = _find_missing_settings(grants, access, redact)
+        principals = {*list_service_principals([update.record.resource_type])}
+        if access.roles and principals and principals.isdisjoint(grants.service_principals):
+            missing["pass_roles_to"] = sorted(principals)
+        return _advise_additions(missing)
 
     required = list_required_access(update, grants.find_missing)
     if role := find_admin_role(update, required.roles):
         return f"a revert never changes or passes the administrative role {redact(role)}; {RESTORE_BY_HAND}"
+    if patterns := sorted(action for action in required.actions if WILDCARD in action):
+        return (
+            f"this change needs {', '.join(patterns)}, which no setting can allow the revert role; "
+            "use `driftwarden drift --revert`"
+        )
     if fix := advise_settings(required):
         return f"the revert role is not allowed to make this change; {fix}"
 
@@ -84,21 +93,46 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
     return ""
 
 
-def _diff_settings(
-    grants: RevertGrants, access: Access, redact: Callable[[str], str], resource_type: str
-) -> Iterator[tuple[str, set[str]]]:
-    """Yield each deployment setting with the values to add to it."""
+def advise_on_denial(grants: RevertGrants, action: str, message: str) -> str:
+    """The `WriteAdvisor` for the revert role. It names only what the role or its session lacks."""
+    if explanation := explain_denied_write(message):
+        return explanation
+
+    denied = find_denied_action(message)
+    roles = set()
+    if denied == PASS_ROLE:
+        roles = {find_denied_resource(message)} - {""}
+    missing = _find_missing_settings(grants, Access({denied}, roles), str)
+    # A session has only the actions that the type declares, and the extra ones.
+    is_in_session = denied.lower() in map(str.lower, (action, *grants.extra_actions))
+    if _SESSION_DENIAL in message and not is_in_session:
+        missing["extra_write_actions"] = [denied]
+
+    if fix := _advise_additions(missing):
+        return f"To allow it, {fix}"
+    return "No setting is missing, so check the policy of the resource that AWS names"
+
+
+def _find_missing_settings(
+    grants: RevertGrants, access: Access, redact: Callable[[str], str]
+) -> dict[str, list[str]]:
+    """Return the actions and roles to add, by the name of the setting."""
     actions = set(access.actions)
     if access.roles:
         actions.add(PASS_ROLE)
-    missing = grants.find_missing(actions)
-    yield "extra_write_actions", missing
+    missing = {"extra_write_actions": grants.find_missing(actions)}
 
-    if grants.pass_roles or PASS_ROLE in missing:
+    if grants.pass_roles or PASS_ROLE in missing["extra_write_actions"]:
         # A role's name is unique in its account, whatever its path.
         allowed = {role.rpartition("/")[2] for role in grants.pass_roles}
-        yield "pass_roles", {redact(role) for role in access.roles if role.rpartition("/")[2] not in allowed}
+        missing["pass_roles"] = {
+            redact(role) for role in access.roles if role.rpartition("/")[2] not in allowed
+        }
+    return {name: sorted(values) for name, values in missing.items() if values}
 
-    principals = {*list_service_principals([resource_type])}
-    if access.roles and principals.isdisjoint(grants.service_principals):
-        yield "pass_roles_to", principals
+
+def _advise_additions(settings: dict[str, list[str]]) -> str:
+    if not settings:
+        return ""
+    # Only a deployment has a revert role.
+    return get_installation(Installation.CONFIG_FILE).advise_additions(settings)

@@ -20,13 +20,16 @@ from driftwarden.remediation.permissions.actions import (
     CLOUD_CONTROL_WRITES,
     list_write_actions,
 )
+from driftwarden.remediation.permissions.dependent_actions import (
+    iter_dependent_actions,
+    list_dependent_actions,
+)
 from driftwarden.remediation.permissions.write_permissions import (
     PASS_ROLE,
     find_passed_roles,
     is_read_action,
-    list_cross_service_reads,
-    list_dependent_actions,
     list_handler_update_actions,
+    list_indirect_reads,
     uses_cloud_control,
 )
 from driftwarden.resources.handler_actions import HANDLER_ACTIONS
@@ -80,13 +83,10 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
     extra = {*extra_actions}
     # Indirect actions are those that a service or a Cloud Control handler calls or checks on the caller's
     # behalf. Their resources are unknown.
-    dependent = list_dependent_actions(name)
-    indirect = {action for action in dependent if is_read_action(action)} | extra
-    indirect.update(HANDLER_ACTIONS.get(name, ()))
+    indirect = {*list_indirect_reads(name), *HANDLER_ACTIONS.get(name, ()), *extra}
     if uses_cloud_control(record):
         indirect |= {*CLOUD_CONTROL_WRITES, *list_handler_update_actions(name)}
-    else:
-        indirect |= list_cross_service_reads(name)
+    indirect |= _list_dependent_writes(record)
 
     grants: Grants = dict.fromkeys(indirect - {PASS_ROLE}, (WILDCARD,))
     for action in {*list_write_actions([name])} - {*CLOUD_CONTROL_WRITES}:
@@ -96,10 +96,23 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
         # If the type declares PassRole as a dependent action, another resource names the roles, such as an
         # ECS task definition. They are unknown here, so any role is allowed.
         roles = set()
-        if PASS_ROLE not in dependent:
+        if PASS_ROLE not in list_dependent_actions(name):
             roles = find_passed_roles([record.properties, record.cdkd_capture or {}])
         grants[PASS_ROLE] = tuple(sorted(roles)) or (WILDCARD,)
     return {action: arns for action, arns in grants.items() if arns}
+
+
+def _list_dependent_writes(record: ResourceState) -> set[str]:
+    """Return the dependent actions of the properties that differ.
+
+    The session needs them even if a key's policy allows them: a session policy also limits what a resource
+    policy grants to the role (IAM User Guide, "Session policies").
+    """
+    desired = record.properties
+    live = record.cdkd_capture or {}
+    written = [name for name in desired.keys() | live.keys() if desired.get(name) != live.get(name)]
+    found = iter_dependent_actions(record.resource_type, desired, live, written)
+    return {action for item in found for action in item.actions}
 
 
 def _iter_shorter_forms(grants: Grants) -> Iterator[Grants]:

@@ -8,6 +8,7 @@ from itertools import groupby
 from typing import TypeAlias
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.denials import WriteAdvisor
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import DriftwardenError, UpdateFailed
 from driftwarden.core.findings import Finding, Kind
@@ -55,6 +56,7 @@ class ChildRemover:
     timeouts: RevertTimeouts
     pause: Callable[[float], None]
     check_stack: Callable[[], None]
+    advise: WriteAdvisor
 
     def remove_all(self, additions: Iterable[Addition], result: RevertResult) -> RevertResult:
         """Remove and verify each addition, and add every failure to the parent's `result`."""
@@ -101,6 +103,7 @@ class ChildRemover:
                 self.timeouts,
                 self.pause,
                 self.check_stack,
+                self.advise,
             ),
             desired={},
             live={},

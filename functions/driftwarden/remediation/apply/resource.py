@@ -123,6 +123,7 @@ class ResourceReverter:
             timeouts=self.writer.timeouts,
             pause=self.writer.pause,
             check_stack=self.writer.check_stack,
+            advise=self.writer.advise,
         )
         return remover.remove_all(children, result)
 

@@ -15,6 +15,7 @@ from functools import partial
 from typing import Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.denials import WriteAdvisor, advise_on_denied_write
 from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import StateError, StateUnreadable, UpdateFailed
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -70,6 +71,8 @@ class Reverter:
     """Returns clients scoped to the removal of one child. Default: `clients`."""
     check_access: AccessCheck | None = None
     """The check with which the plan was created."""
+    advise: WriteAdvisor = advise_on_denied_write
+    """Says what to do about a denied write."""
     put_backs: PutBackTracker | None = None
     """Shared by the calls that each execute a part of one plan. By default, each call has its own."""
     plan_id: str = ""
@@ -180,6 +183,7 @@ class Reverter:
             get_write_clients=self.get_write_clients,
             get_removal_clients=self.get_removal_clients or (lambda *_: self.clients),
             check_access=self.check_access,
+            advise=self.advise,
             lock=lock,
             check_stack=lambda: self.store.check_writable(state.ref, state.origin.etag),
             timeouts=self.timeouts,

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.denials import WriteAdvisor
 from driftwarden.core.errors import DriftwardenError, StateError, log_internal_error
 from driftwarden.core.model import OtherStacks, Properties, ResourceState
 from driftwarden.remediation.apply.child_removal import RemovalClientFactory
@@ -46,6 +47,7 @@ class RevertWorker:
     """Whether the stack's state was written since the plan was made."""
     refresh_other_stacks: Callable[[], OtherStacks]
     put_backs: PutBackTracker
+    advise: WriteAdvisor
     check_access: AccessCheck | None = None
 
     def run(self, job: RevertJob) -> RevertResult:
@@ -87,6 +89,7 @@ class RevertWorker:
             timeouts=self.timeouts,
             pause=self.pause,
             check_stack=self.check_stack,
+            advise=self.advise,
             before_write=self.before_write,
             put_backs=self.put_backs,
         )

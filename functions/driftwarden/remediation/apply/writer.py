@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.denials import WriteAdvisor
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import ReadError, UpdateFailed, UpdateInProgress, UpdateNotSupported
 from driftwarden.core.model import DeletedResource, LiveResource, Path, Properties, ResourceState
@@ -44,6 +45,7 @@ class ResourceWriter:
     timeouts: RevertTimeouts
     pause: Callable[[float], None]
     check_stack: Callable[[], None]
+    advise: WriteAdvisor
     before_write: Callable[[str], None]
     put_backs: PutBackTracker
 
@@ -71,7 +73,7 @@ class ResourceWriter:
             clients = self.get_write_clients(target, scanned.live)
         update = UpdateContext(
             scanned.read_context,
-            sender=LiveSender(clients, self.timeouts, self.pause, self.check_stack),
+            sender=LiveSender(clients, self.timeouts, self.pause, self.check_stack, self.advise),
             desired=unwrap_secrets(desired.values),
             live=scanned.live,
             drifted=desired.drifted,

@@ -20,18 +20,17 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.remediation.permissions.actions import CLOUD_CONTROL_WRITES
+from driftwarden.remediation.permissions.dependent_actions import DependentActions, iter_dependent_actions
 from driftwarden.remediation.permissions.write_permissions import (
     PASS_ROLE,
     find_passed_roles,
     is_read_action,
-    list_dependent_actions,
     uses_cloud_control,
 )
-from driftwarden.remediation.write.update import UpdateContext, is_unset
+from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.schema import TypeSchema, get_schema
 from driftwarden.resources.spec.tags import is_tag_property
 
-_CUSTOMER_KEY: Final = re.compile(r":key/|alias/(?!aws/)|^mrk-|^[0-9a-f-]{36}$")
 _RESOURCE_POLICY_SERVICES: Final = ("kinesis:", "kms:")
 """The policy of the stream or key can allow these actions without the role's."""
 
@@ -68,8 +67,12 @@ def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]
         if request.operation == "AddRoleToInstanceProfile":
             access.roles.add(request.params["RoleName"])
 
-    for name, actions in _iter_dependent_actions(update):
-        access.actions.update(a for a in actions - {PASS_ROLE} if not a.startswith(_RESOURCE_POLICY_SERVICES))
+    for name, actions, fails_silently in _iter_dependent_actions(update):
+        required = actions - {PASS_ROLE}
+        # After a silent failure, no finding would be left from which to revert again.
+        if not fails_silently:
+            required = {action for action in required if not action.startswith(_RESOURCE_POLICY_SERVICES)}
+        access.actions.update(required)
         if PASS_ROLE in actions:
             access.roles.update(_find_indirect_roles(update, name) or ())
 
@@ -93,26 +96,22 @@ def list_possible_access(update: UpdateContext) -> dict[str, Access]:
         name: _select_handler_writes(schema, name).actions
         for name, schema in _iter_cloud_control_properties(update)
     }
-    for name, actions in _iter_dependent_actions(update):
-        # KMS permissions matter only for a customer managed key.
-        if not any(map(_CUSTOMER_KEY.search, iter_strings(update.desired[name]))):
-            actions.difference_update([action for action in actions if action.startswith("kms:")])
+    for name, actions, _ in _iter_dependent_actions(update):
         # If the roles are known, `list_required_access` already covers passing them.
         if _find_indirect_roles(update, name) is not None:
             actions.discard(PASS_ROLE)
-        possible[name] = actions
+        possible.setdefault(name, set()).update(actions)
     return {name: Access(actions, set()) for name, actions in possible.items()}
 
 
-def _iter_dependent_actions(update: UpdateContext) -> Iterator[tuple[str, set[str]]]:
-    for name in sorted(update.drifted):
-        if not (uses_cloud_control(update.record, name) or is_unset(update.desired.get(name))):
-            yield name, list_dependent_actions(update.record.resource_type, [name])
+def _iter_dependent_actions(update: UpdateContext) -> Iterator[DependentActions]:
+    written = [name for name in update.drifted if not uses_cloud_control(update.record, name)]
+    return iter_dependent_actions(update.record.resource_type, update.desired, update.live, written)
 
 
 def _find_indirect_roles(update: UpdateContext, name: str) -> set[str] | None:
     """Return the roles of the resources that a property names, such as a task definition. None if unknown."""
-    ids = {*iter_strings(update.desired[name])}
+    ids = {*iter_strings(update.desired.get(name))}
     named = [
         record.properties for record in update.read_context.siblings.values() if record.physical_id in ids
     ]

@@ -14,9 +14,10 @@ from driftwarden.remediation.permissions.actions import (
     list_removal_actions,
     list_write_actions,
 )
+from driftwarden.remediation.permissions.dependent_actions import list_dependent_actions
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE, SERVICE
 from driftwarden.resources.handler_actions import HANDLER_ACTIONS
-from driftwarden.resources.registry import find_service_reader, select_writer
+from driftwarden.resources.registry import select_writer
 from driftwarden.resources.schema.store import get_schema
 
 PASS_ROLE: Final = "iam:PassRole"  # noqa: S105 - an IAM action
@@ -54,29 +55,13 @@ def list_handler_update_actions(resource_type: str) -> set[str]:
     return {*schema.update_actions, *schema.read_actions}
 
 
-def list_dependent_actions(resource_type: str, names: Collection[str] | None = None) -> set[str]:
-    """Return the IAM actions that a service checks or calls as the caller when properties are set.
+def list_indirect_reads(resource_type: str) -> set[str]:
+    """Return the reads that a service or a Cloud Control handler makes as the caller during an update.
 
-    Args:
-        resource_type: CloudFormation type name. A type without a service reader has no such actions.
-        names: Top-level property names. None selects all properties.
+    A service validates a request with reads that its handler needs too, such as `cloudfront:GetVpcOrigin`.
     """
-    spec = find_service_reader(resource_type)
-    if spec is None:
-        return set()
-
-    actions: set[str] = set()
-    for path, prop in spec.properties.items():
-        if names is None or path.partition(".")[0] in names:
-            actions.update(prop.dependent_actions)
-    return actions
-
-
-def list_cross_service_reads(resource_type: str) -> set[str]:
-    """Return the update handler's reads in other services, with which a service validates a request."""
-    own = tuple({action.partition(":")[0] + ":" for action in list_write_actions([resource_type])})
-    reads = filter(is_read_action, list_handler_update_actions(resource_type))
-    return {action for action in reads if not action.startswith(own)}
+    indirect = list_dependent_actions(resource_type) | list_handler_update_actions(resource_type)
+    return {*filter(is_read_action, indirect)}
 
 
 def list_revert_role_actions(resource_types: Collection[str]) -> set[str]:
@@ -93,8 +78,7 @@ def list_revert_role_actions(resource_types: Collection[str]) -> set[str]:
     actions = {*list_write_actions(declared), *list_removal_actions(declared), *CLOUD_CONTROL_WRITES}
     for name in types:
         actions.update(HANDLER_ACTIONS.get(name, ()))
-        indirect = list_dependent_actions(name) | list_handler_update_actions(name)
-        actions.update(filter(is_read_action, indirect))
+        actions.update(list_indirect_reads(name))
     return actions
 
 

@@ -169,9 +169,13 @@ class _RemovalPlanner:
         target = difference
         if not has_replacement(difference):
             target = replace(difference, expected=ABSENT)
+        snapshot_refusal = ""
+        # `target` alone would look like a snapshot's claim that a declared list was absent.
+        if difference not in (self.result.without_snapshot or ()):
+            snapshot_refusal = find_snapshot_refusal(self.result, self.scanner, target)
         return (
             self.blocker
-            or find_snapshot_refusal(self.result, self.scanner, target)
+            or snapshot_refusal
             or checks.deletions.find_refusal(self.record, target)
             or checks.find_undeployed_grant(target)
         )

@@ -14,7 +14,7 @@ from botocore.utils import ArgumentGenerator
 from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.denials import advise_on_denied_write, find_denied_action
+from driftwarden.aws.denials import WriteAdvisor, advise_on_denied_write, find_denied_action
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
 from driftwarden.core.errors import StateError, UpdateFailed
 from driftwarden.core.model import ABSENT
@@ -93,6 +93,7 @@ class LiveSender:
     Attributes:
         pause: Sleeps for a number of seconds.
         check_stack: Called before each attempt. Raises StateError if a deploy has started.
+        advise: Says what to do about a denied request.
         requests: Each attempt so far.
     """
 
@@ -100,6 +101,7 @@ class LiveSender:
     timeouts: RevertTimeouts
     pause: Callable[[float], None] = time.sleep
     check_stack: Callable[[], None] = lambda: None
+    advise: WriteAdvisor = advise_on_denied_write
     requests: list[WriteRequest] = field(default_factory=list)
 
     def send(
@@ -137,7 +139,7 @@ class LiveSender:
                     return ABSENT
                 delay = next(delays, None)
                 if code not in retryable or delay is None:
-                    raise _build_update_error(error, operation.label, code, operation.action) from error
+                    raise _build_update_error(error, operation, self.advise) from error
                 self.pause(delay)
             except ParamValidationError as error:
                 raise _build_validation_error(operation.label) from error
@@ -196,12 +198,13 @@ def _build_validation_error(operation: str) -> UpdateFailed:
     return UpdateFailed(f"{operation} was not sent, because parameter validation failed")
 
 
-def _build_update_error(error: ClientError, operation: str, code: str, action: str) -> UpdateFailed:
-    """Return the error for a failed write, with advice if the IAM `action` was denied."""
+def _build_update_error(error: ClientError, operation: WriteOperation, advise: WriteAdvisor) -> UpdateFailed:
+    """Return the error for a failed write, with advice if it was denied."""
+    code = get_error_code(error)
     message = get_error_message(error)
-    text = f"{operation} failed with {code or 'no error code'}"
+    text = f"{operation.label} failed with {code or 'no error code'}"
     if message:
         text += f" ({message})"
     if code in ACCESS_DENIED_CODES or find_denied_action(message):
-        text += f". {advise_on_denied_write(action, message)}"
+        text += f". {advise(operation.action, message)}"
     return UpdateFailed(text, code=code)

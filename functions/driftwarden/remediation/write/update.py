@@ -229,6 +229,12 @@ class UpdateContext:
             self.read_context, declared, params, region or self.region, already_applied_codes
         )
 
+    def advise_on_denial(self, message: str) -> str:
+        """Return what to do about a denial that AWS reports for the last write, after accepting it."""
+        if isinstance(self._sender, DryRunSender):
+            return ""
+        return self._sender.advise(self.requests[-1].action, message)
+
     def wait(self, condition: Callable[[UpdateContext], bool]) -> None:
         """Poll the type's main call until the condition is true. Times out like `poll`."""
 

@@ -82,7 +82,7 @@ ALARM = ResourceType(
     ),
     uncaptured=("ActionConfiguration", "EvaluationCriteria", "EvaluationWindow", "WarmUpConfiguration"),
     properties={
-        "ActionConfiguration": Prop(write=_PUT),
+        "ActionConfiguration": Prop(write=_PUT, dependent_actions=("cloudwatch:ListTagsForResource",)),
         "ActionsEnabled": Prop(
             empty=True,
             write=_PUT,

@@ -272,6 +272,7 @@ MOUNT_TARGET = ResourceType(
             {"MountTargetId": "{id}"},
             result_path="SecurityGroups",
             result_key="groups",
+            dependent_actions=("ec2:DescribeNetworkInterfaceAttribute",),
             not_configured_codes=_MOUNT_TARGET_NOT_FOUND,
         ),
     ),
@@ -282,6 +283,7 @@ MOUNT_TARGET = ResourceType(
         "SecurityGroups": Prop(
             response_path="groups",
             empty=[],
+            dependent_actions=("ec2:ModifyNetworkInterfaceAttribute",),
             write=_MOUNT_TARGET_SECURITY_GROUPS,
             unset=ABSENT,
             warn="the set of clients that can mount the file system changes",

@@ -119,9 +119,12 @@ SECRET = ParentType(
             empty="",
             default="alias/aws/secretsmanager",
             unset="",
-            dependent_actions=KEY_USE,
+            # Without these, the stored versions keep the other key (UpdateSecret reference).
+            dependent_actions=(*KEY_USE, "kms:Encrypt"),
+            fails_silently=True,
             write=_SECRET,
-            warn="readers need the new key; versions that cannot be re-encrypted keep the current key",
+            warn="readers need the new key; without kms:Decrypt on the current key and kms:Encrypt on a new "
+            "customer key, the stored versions keep the current key",
             evidence="DescribeSecret omits the AWS managed key",
         ),
         "Name": Prop(),
@@ -140,6 +143,7 @@ SECRET = ParentType(
             ),
             evidence=TERRAFORM,
         ),
+        "ReplicaRegions.*.KmsKeyId": Prop(dependent_actions=("kms:Encrypt", "kms:GenerateDataKey")),
         "Tags": Prop(tag_list, empty=[], write=_TAGS),
         "Type": Prop(write=_SECRET),
     },

@@ -82,6 +82,7 @@ STATE_MACHINE = ResourceType(
             ),
             empty={},
             dependent_actions=KEY_USE,
+            encrypts=("Definition", "DefinitionString"),
             write=_STATE_MACHINE,
             unset={"Type": "AWS_OWNED_KEY"},
             warn="executions and their readers need access to the new key",

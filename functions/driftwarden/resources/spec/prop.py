@@ -110,7 +110,10 @@ class Prop:
         serialize: Converts the property to its request value. Defaults to `convert.write`.
         unset: Value to send if the baseline has none. Defaults to `default`, then `empty`. ABSENT refuses the
             revert, but `RequestBody.ALL_PROPERTIES` omits the field (ALL_CONFIGURED_PROPERTIES always does).
-        dependent_actions: IAM actions that the service checks or calls as the caller when it is set.
+        dependent_actions: IAM actions that the service checks or calls as the caller when it gets a new
+            value. Those of KMS apply only to a customer managed key.
+        encrypts: For a KMS key, the other properties whose writes need its `dependent_actions` too.
+        fails_silently: Without the `dependent_actions`, AWS makes a part of the change and reports success.
         warn: Warning for a revert that destroys data or weakens security.
         refuse: Why this property is not reverted; the resource's other properties still are. Create-only
             properties are refused automatically.
@@ -162,6 +165,8 @@ class Prop:
     serialize: Callable[[Any], Any] | None = None
     unset: Any = Unset.AS_DECLARED
     dependent_actions: tuple[str, ...] = ()
+    encrypts: tuple[str, ...] = ()
+    fails_silently: bool = False
     warn: str | RevertWarning = ""
     refuse: str | RevertWarning = ""
 

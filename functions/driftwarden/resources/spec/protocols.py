@@ -149,6 +149,9 @@ class ResourceUpdate(_ResourceContext, Protocol):
     def wait(self, condition: Callable[[ResourceUpdate], bool]) -> None:
         """Poll the type's main call until the condition is true. Times out like `poll`."""
 
+    def advise_on_denial(self, message: str) -> str:
+        """Return what to do about a denial that AWS reports for the last write, after accepting it."""
+
     def poll(self, condition: Callable[[], bool]) -> bool:
         """Call a function until it returns true. On timeout, return False; later requests then fail."""
 

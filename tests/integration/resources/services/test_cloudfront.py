@@ -9,6 +9,7 @@ import pytest
 
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.resources.registry import find_service_reader
+from driftwarden.resources.services.cloudfront.config import convert_to_template
 from tests.support.reverts.requests import capture_writes, make_resource_state, stub_update
 from tests.support.reverts.sandbox import Sandbox
 from tests.support.scanners import scan_offline
@@ -175,6 +176,31 @@ def test_fills_required_fields_from_live_config() -> None:
     desired = {"Origins": [{"Id": "site", "DomainName": "site.s3.amazonaws.com", "OriginPath": "/new"}]}
     (origin,) = capture_sent_config(build_config(), desired)["Origins"]["Items"]
     assert origin == build_config()["Origins"]["Items"][0] | {"OriginPath": "/new"}
+
+
+NO_LOGS = {"Enabled": False, "IncludeCookies": False, "Bucket": "", "Prefix": ""}
+LOGS = {"Enabled": True, "IncludeCookies": False, "Bucket": "logs.s3.amazonaws.com", "Prefix": "site/"}
+
+
+@pytest.mark.parametrize(
+    ("live", "desired", "sent"),
+    [
+        (NO_LOGS, {"Bucket": "logs.s3.amazonaws.com", "Prefix": "site/"}, LOGS),
+        (NO_LOGS, {**LOGS, "Enabled": False}, LOGS),
+        (LOGS, {"IncludeCookies": False}, NO_LOGS),
+    ],
+)
+def test_logging_is_enabled_exactly_if_it_has_a_bucket(live: Any, desired: Any, sent: Any) -> None:
+    assert capture_sent_config(build_config() | {"Logging": live}, {"Logging": desired})["Logging"] == sent
+
+
+def test_removed_logging_is_switched_off_and_not_omitted() -> None:
+    record = make_resource_state("AWS::CloudFront::Distribution", "E123")
+    desired = convert_to_template(build_config())
+    del desired["Logging"]
+    responses = build_responses(build_config() | {"Logging": LOGS})
+    ((_, request),) = capture_writes(record, responses, {"DistributionConfig": desired})
+    assert request["DistributionConfig"]["Logging"] == NO_LOGS
 
 
 def test_default_certificate_replaces_a_removed_one() -> None:

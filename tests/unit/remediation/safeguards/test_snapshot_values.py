@@ -15,6 +15,7 @@ from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, Resourc
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.remediation.plan.planner import plan_resource
+from driftwarden.remediation.plan.removal import plan_removal
 from driftwarden.remediation.plan.step import ResourcePlan
 from driftwarden.remediation.safeguards.initial_values import find_initial_value, is_initial
 from driftwarden.remediation.safeguards.snapshot_values import (
@@ -59,6 +60,24 @@ def plan_claim(
     )
     result = StackEvaluator(scanner, (), settings.only, RuleUsage()).evaluate(result)
     return plan_resource(result, scanner, settings)
+
+
+def test_field_added_to_a_declared_element_is_not_blamed_on_the_snapshot() -> None:
+    target = {"Id": "worker", "Arn": "arn:aws:sqs:eu-west-1:111122223333:jobs"}
+    record = ResourceState(
+        logical_id="Rule",
+        resource_type="AWS::Events::Rule",
+        physical_id="rule",
+        properties={"Targets": [target]},
+    )
+    scanner = make_scanner(record, (), "drift")
+    settings = ScanSettings(undeclared="drift")
+    result = rescan_offline(scanner, record, {"Targets": [{**target, "Input": "{}"}]}, settings)
+    planned = plan_removal(replace(result, without_snapshot=result.differences), scanner)
+    assert planned
+    assert [item.cannot for item in planned.removal.items] == [
+        "it is nested in a list element that the template declares; remove it by hand"
+    ]
 
 
 def lifecycle(*rules: Properties) -> Properties:

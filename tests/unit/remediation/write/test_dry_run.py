@@ -139,6 +139,96 @@ def test_key_actions_are_only_a_warning_because_the_key_policy_can_allow_them() 
     assert "may not be allowed" in get_advice(planned)
 
 
+VARIABLES = {"Environment": {"Variables": {"LEVEL": "info"}}}
+EDITED_VARIABLES = {"Environment": {"Variables": {"LEVEL": "debug"}}}
+ENCRYPTION = {"EncryptionConfiguration": {"Type": "CUSTOMER_MANAGED_KMS_KEY", "KmsKeyId": KEY}}
+
+
+@pytest.mark.parametrize(
+    ("kind", "declared", "edits", "advised"),
+    [
+        ("Lambda::Function", {**VARIABLES, "KmsKeyArn": KEY}, EDITED_VARIABLES, "kms:Encrypt"),
+        ("Lambda::Function", {**VARIABLES, "KmsKeyArn": KEY, "Timeout": 3}, {"Timeout": 9}, ""),
+        ("Lambda::Function", VARIABLES, EDITED_VARIABLES, ""),
+        ("Lambda::Function", {"KmsKeyArn": ""}, {"KmsKeyArn": KEY}, '= ["kms:Decrypt"]'),
+        (
+            "StepFunctions::StateMachine",
+            {**ENCRYPTION, "DefinitionString": '{"StartAt": "A"}'},
+            {"DefinitionString": '{"StartAt": "B"}'},
+            "kms:GenerateDataKey",
+        ),
+        (
+            "Events::EventBus",
+            {"KmsKeyIdentifier": KEY, "Description": "a"},
+            {"Description": "b"},
+            "kms:Decrypt",
+        ),
+        (
+            "Events::EventBus",
+            {"KmsKeyIdentifier": "alias/aws/a", "Description": "a"},
+            {"Description": "b"},
+            "",
+        ),
+    ],
+)
+def test_write_under_a_customer_key_warns_about_the_key_actions(
+    kind: str, declared: dict[str, Any], edits: dict[str, Any], advised: str
+) -> None:
+    planned = plan(make_record(kind, declared), edits)
+    assert planned[0]
+    assert advised in get_advice(planned)
+    assert bool(get_advice(planned)) is bool(advised)
+
+
+@pytest.mark.parametrize(
+    ("declared", "advised"),
+    [
+        (KEY, ["kms:Decrypt", "kms:Encrypt", "kms:GenerateDataKey"]),
+        ("", ["kms:Decrypt"]),
+    ],
+)
+def test_key_of_a_secret_is_refused_if_its_versions_would_keep_the_other_key(
+    declared: str, advised: list[str]
+) -> None:
+    record = make_record("SecretsManager::Secret", {"KmsKeyId": declared})
+    step, (refusal,) = plan(record, {"KmsKeyId": f"{KEY}b"})
+    assert step is None
+    assert f"`extra_write_actions = {json.dumps(advised)}`" in refusal.reason
+    step, refusals = plan(record, {"KmsKeyId": f"{KEY}b"}, extra_actions=advised)
+    assert (bool(step), refusals) == (True, [])
+
+
+EDGE = [
+    {"EventType": "viewer-request", "LambdaFunctionARN": "arn:aws:lambda:us-east-1:111122223333:function:a:1"}
+]
+
+
+@pytest.mark.parametrize("is_default", [True, False])
+@pytest.mark.parametrize(
+    ("desired", "live", "is_refused"), [(EDGE, [], True), (EDGE, EDGE, False), ([], EDGE, False)]
+)
+def test_edge_function_is_refused_because_no_setting_allows_it(
+    is_default: bool, desired: list[Any], live: list[Any], is_refused: bool
+) -> None:
+    def build_config(associations: list[Any]) -> dict[str, Any]:
+        behavior = {"LambdaFunctionAssociations": associations}
+        if is_default:
+            return {"DistributionConfig": {"DefaultCacheBehavior": behavior}}
+        return {"DistributionConfig": {"CacheBehaviors": [behavior]}}
+
+    record = make_record("CloudFront::Distribution", {})
+    update = UpdateContext(
+        create_read_context(record, make_scanner(record, (), "report").access, {}),
+        sender=DryRunSender(),
+        desired=build_config(desired),
+        live=build_config(live),
+        drifted=frozenset({"DistributionConfig"}),
+    )
+    refusal = check_access(RevertGrants(), update, str)
+    assert ("lambda:EnableReplication*, which no setting can allow" in refusal) is is_refused
+    assert bool(refusal) is is_refused
+
+
 @pytest.mark.parametrize(("factors", "remaining"), [([], []), (["SOFTWARE_TOKEN_MFA"], [("EnabledMfas",)])])
 def test_dependent_field_is_verified(factors: list[str], remaining: list[tuple[str]]) -> None:
     record = make_record("Cognito::UserPool", {"MfaConfiguration": "OFF"})

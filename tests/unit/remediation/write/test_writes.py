@@ -442,8 +442,8 @@ def test_exhausted_retries_fail(run_update: RunUpdate) -> None:
         )
 
 
-def test_a_denied_write_names_the_permission(run_update: RunUpdate) -> None:
-    with pytest.raises(UpdateFailed, match="Grant sqs:SetQueueAttributes"):
+def test_a_denial_that_names_no_action_does_not_blame_that_of_the_request(run_update: RunUpdate) -> None:
+    with pytest.raises(UpdateFailed, match="AWS did not name the missing permission"):
         run_update(
             make_queue_type(make_write()),
             URL,

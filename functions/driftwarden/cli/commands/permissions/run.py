@@ -24,11 +24,11 @@ from driftwarden.remediation.permissions.actions import (
     list_s3_sources,
     list_write_actions,
 )
+from driftwarden.remediation.permissions.dependent_actions import list_dependent_actions
 from driftwarden.remediation.permissions.write_permissions import (
     PASS_ROLE,
-    is_read_action,
-    list_dependent_actions,
     list_handler_update_actions,
+    list_indirect_reads,
     uses_cloud_control,
 )
 from driftwarden.resources.skipped import should_read
@@ -95,7 +95,7 @@ def _list_revert_actions(records: Sequence[ResourceState]) -> set[str]:
     actions = {*list_write_actions(types), *list_removal_actions(types)}
     if _list_cloud_control_types(records):
         actions.update(CLOUD_CONTROL_WRITES)
-    actions.update(action for action in _list_indirect_actions(records) if is_read_action(action))
+    actions.update(action for record in records for action in list_indirect_reads(record.resource_type))
     return actions
 
 

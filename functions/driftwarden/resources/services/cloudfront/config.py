@@ -103,6 +103,12 @@ def _read_logging(logging: Mapping[str, Any]) -> Mapping[str, Any]:
     return logging
 
 
+def _write_logging(logging: Mapping[str, Any]) -> dict[str, Any]:
+    """While `Enabled` is false, CloudFront discards the bucket and the prefix (LoggingConfig reference)."""
+    off = {"Bucket": "", "IncludeCookies": False, "Prefix": ""}
+    return {**off, **logging, "Enabled": bool(logging.get("Bucket"))}
+
+
 def _read_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
     renamed = rename_fields({"Items": "Locations"})(restriction)
     return _drop_field(renamed, "Quantity")
@@ -126,7 +132,7 @@ CONFIG: Final = chain(
         CacheBehaviors=_unwrap_items(_BEHAVIOR),
         CustomErrorResponses=_unwrap_items(),
         DefaultCacheBehavior=_BEHAVIOR,
-        Logging=Converter(read=_read_logging, write=as_is),
+        Logging=Converter(read=_read_logging, write=_write_logging),
         Origins=_unwrap_items(_ORIGIN),
         Restrictions=convert_fields(GeoRestriction=_RESTRICTION),
         ViewerCertificate=rename_fields(
@@ -145,10 +151,18 @@ def convert_config(config: Mapping[str, Any]) -> Any:
     return CONFIG(_drop_field(config, "CallerReference"))
 
 
-def unwrap_empty_lists(value: Any) -> Any:
+def convert_to_template(config: Mapping[str, Any]) -> Any:
+    """Convert the API's configuration to the `DistributionConfig` property, as a template has it."""
+    result = _unwrap_empty_lists(convert_config(config))
+    if isinstance(result.get("Logging"), Mapping):
+        result["Logging"] = _drop_field(result["Logging"], "Enabled")
+    return result
+
+
+def _unwrap_empty_lists(value: Any) -> Any:
     """Replace the wrappers without `Items`, which cdkd captures as they are, with a template's empty list."""
     if isinstance(value, list):
-        return [unwrap_empty_lists(item) for item in value]
+        return [_unwrap_empty_lists(item) for item in value]
     if not isinstance(value, Mapping):
         return value
     if value.get("Quantity") == 0 and value.keys() <= {"Enabled", "Quantity"}:
@@ -158,5 +172,5 @@ def unwrap_empty_lists(value: Any) -> Any:
     for name, item in value.items():
         # A template has the wrappers of OriginGroups too.
         if name != "OriginGroups":
-            result[name] = unwrap_empty_lists(item)
+            result[name] = _unwrap_empty_lists(item)
     return result

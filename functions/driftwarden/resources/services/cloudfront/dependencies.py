@@ -60,6 +60,7 @@ def _keep_allowed_methods(distribution: Properties) -> list[str]:
 _CERTIFICATE: Final = "DistributionConfig.ViewerCertificate."
 _DEFAULT_CERTIFICATE: Final = _CERTIFICATE + "CloudFrontDefaultCertificate"
 _CUSTOM_CERTIFICATES: Final = (_CERTIFICATE + "AcmCertificateArn", _CERTIFICATE + "IamCertificateId")
+_LOGGING: Final = "DistributionConfig.Logging."
 _RESTRICTION: Final = "DistributionConfig.Restrictions.GeoRestriction."
 
 
@@ -115,6 +116,7 @@ DISTRIBUTION_DEPENDENCIES: Final = (
         paths=tuple(_CERTIFICATE + name for name in LEGACY_CERTIFICATE_FIELDS),
         evidence="ViewerCertificate reference",
     ),
+    follows(f"{_LOGGING}Bucket", paths=(f"{_LOGGING}Enabled",), evidence="LoggingConfig reference"),
     only_with(
         _RESTRICTION + "RestrictionType",
         "blacklist",

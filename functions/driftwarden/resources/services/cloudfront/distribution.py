@@ -10,7 +10,7 @@ from copy import copy
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Properties
-from driftwarden.resources.services.cloudfront.config import CONFIG, convert_config, unwrap_empty_lists
+from driftwarden.resources.services.cloudfront.config import CONFIG, convert_config, convert_to_template
 from driftwarden.resources.services.cloudfront.dependencies import (
     DISTRIBUTION_DEPENDENCIES,
     LEGACY_CERTIFICATE_FIELDS,
@@ -64,6 +64,8 @@ def _merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) 
     live = update.live["DistributionConfig"]
     config = {name: value for name, value in current.items() if not _is_extra_field(name, desired, live)}
     changed = {name: copy(value) for name, value in desired.items() if value != live.get(name, ABSENT)}
+    if live.get("Logging") and "Logging" not in desired:
+        changed["Logging"] = {}
     _select_default_certificate(changed, live)
 
     # Values that cdkd captured from AWS are complete. Values from a template may lack required fields.
@@ -124,6 +126,10 @@ _TAGS = TagWrite(
 )
 
 
+# CloudFront Developer Guide, "Set up IAM permissions and roles for Lambda@Edge".
+_EDGE_FUNCTION = Prop(dependent_actions=("lambda:EnableReplication*", "lambda:GetFunction"))
+# CloudFront Developer Guide, "Configure standard logging (legacy)".
+_LOG_SETTING = Prop(dependent_actions=("s3:GetBucketAcl", "s3:PutBucketAcl"))
 _LEGACY_ORIGIN = Prop(unreadable_reason="CloudFront returns it as one of Origins", evidence=NOT_IN_RESPONSE)
 
 DISTRIBUTION = ResourceType(
@@ -149,7 +155,7 @@ DISTRIBUTION = ResourceType(
     properties={
         "DistributionConfig": Prop(
             convert_config,
-            convert_uncaptured=lambda config: unwrap_empty_lists(convert_config(config)),
+            convert_uncaptured=convert_to_template,
             response_path="main",
             write=_DISTRIBUTION,
         ),
@@ -160,6 +166,7 @@ DISTRIBUTION = ResourceType(
         ),
         "DistributionConfig.CacheBehaviors.*.FunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.CacheBehaviors.*.LambdaFunctionAssociations": TERRAFORM_SET,
+        "DistributionConfig.CacheBehaviors.*.LambdaFunctionAssociations.*.LambdaFunctionARN": _EDGE_FUNCTION,
         "DistributionConfig.ContinuousDeploymentPolicyId": Prop(
             refuse="a continuous deployment policy links it to another distribution"
         ),
@@ -167,9 +174,14 @@ DISTRIBUTION = ResourceType(
         "DistributionConfig.CustomOrigin": _LEGACY_ORIGIN,
         "DistributionConfig.DefaultCacheBehavior.FunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.DefaultCacheBehavior.LambdaFunctionAssociations": TERRAFORM_SET,
+        "DistributionConfig.DefaultCacheBehavior.LambdaFunctionAssociations.*.LambdaFunctionARN": (
+            _EDGE_FUNCTION
+        ),
         "DistributionConfig.Enabled": Prop(
             warn=RevertWarning("viewers are no longer served", becomes(False))
         ),
+        "DistributionConfig.Logging.Bucket": _LOG_SETTING,
+        "DistributionConfig.Logging.Prefix": _LOG_SETTING,
         "DistributionConfig.OriginGroups.Items": Prop(kind=KeyedList(("Id",)), evidence=TERRAFORM),
         "DistributionConfig.OriginGroups.Items.*.Members.Items": Prop(
             kind=ComparisonKind.ORDERED,
@@ -181,6 +193,8 @@ DISTRIBUTION = ResourceType(
         "DistributionConfig.Staging": Prop(refuse="the staging flag can only be set at creation"),
         "DistributionConfig.WebACLId": Prop(
             never_defaulted=True,
+            # `web_acl_id` of Terraform's aws_cloudfront_distribution. The second is for WAF Classic.
+            dependent_actions=("wafv2:GetWebACL", "waf:GetWebACL"),
             warn="a different web ACL filters requests",
             refuse=RevertWarning(
                 "the distribution would lose its web ACL, which Firewall Manager may manage", becomes_empty
@@ -189,6 +203,7 @@ DISTRIBUTION = ResourceType(
         ),
         "Tags": Prop(lambda tags: non_empty()(_convert_tags(tags)), response_path="tags", write=_TAGS),
     },
+    read_formats={"DistributionConfig": 1},
     dependencies=DISTRIBUTION_DEPENDENCIES,
     update_handler=UpdateHandler(
         finalize_model=_select_default_certificate,

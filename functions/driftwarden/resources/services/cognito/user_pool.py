@@ -24,6 +24,7 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, tag_map
+from driftwarden.resources.spec.iam_actions import KEY_GRANT, KEY_USE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
@@ -130,7 +131,19 @@ USER_POOL = ParentType(
         "EmailVerificationSubject": Prop(empty="", write=UPDATE_POOL),
         "EnabledMfas": Prop(_list_enabled_factors, response_path="mfa", write=MFA_WRITES),
         "IssuerConfiguration": Prop(write=UPDATE_POOL, warn="the token issuer changes"),
-        "KeyConfiguration": Prop(write=UPDATE_POOL, warn="the pool's encryption key changes"),
+        "KeyConfiguration": Prop(
+            # As in the update handler.
+            dependent_actions=(
+                *KEY_USE,
+                *KEY_GRANT,
+                "kms:Encrypt",
+                "kms:GenerateDataKeyWithoutPlaintext",
+                "kms:ReEncryptFrom",
+                "kms:ReEncryptTo",
+            ),
+            write=UPDATE_POOL,
+            warn="the pool's encryption key changes",
+        ),
         "LambdaConfig": Prop(
             empty={}, write=UPDATE_POOL, warn="the Lambda triggers for sign-up and sign-in change"
         ),

@@ -108,6 +108,7 @@ GLOBAL_TABLE = ParentType(
             evidence=TERRAFORM,
         ),
         "Replicas.*.GlobalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
+        "Replicas.*.KinesisStreamSpecification": Prop(dependent_actions=("kinesis:PutRecords",)),
         "StreamSpecification": Prop(
             write=changes.STREAM,
             warn="the stream is closed; consumers must switch to the new stream ARN",

@@ -169,7 +169,11 @@ FUNCTION = ParentType(
     calls=(
         # Not batched: ListFunctions omits reserved concurrency, and GetFunctionConcurrency has a lower quota.
         Call(
-            "GetFunction", {"FunctionName": "{id}"}, result_path=_extract_configuration, status_path="State"
+            "GetFunction",
+            {"FunctionName": "{id}"},
+            result_path=_extract_configuration,
+            status_path="State",
+            dependent_actions=("lambda:ListTags",),
         ),
         _build_setting_call("GetFunctionRecursionConfig", result_key="recursion"),
         _build_setting_call(
@@ -284,7 +288,9 @@ FUNCTION = ParentType(
         ),
         "KmsKeyArn": Prop(
             response_path="KMSKeyArn",
-            dependent_actions=(*KEY_GRANT, "kms:Encrypt"),
+            # Lambda Developer Guide, "Securing Lambda environment variables".
+            dependent_actions=(*KEY_GRANT, "kms:Decrypt", "kms:Encrypt"),
+            encrypts=("Environment",),
             write=_FUNCTION_CONFIGURATION,
             request_path="KMSKeyArn",
             unset="",
