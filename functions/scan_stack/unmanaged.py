@@ -88,8 +88,10 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
 
     # 3. Drop those that are gone, imported or too many.
     surplus = rating.list_surplus(resources, report)
-    departures = rating.find_departures(report, owners.owners, surplus)
+    departures = rating.find_departures(report, owners.owners, surplus, stored.record.resources)
     _save_watchlist(stored, _record_scan(watchlist, report, departures, len(surplus)))
+    if watchlist.problem:
+        report = replace(report, warnings=(*report.warnings, watchlist.problem))
     document = build_report(context, _omit_resources(acknowledge_withheld_reads(report), departures))
     if settings.only:
         scanned = [resource.logical_id for resource in report.resources]

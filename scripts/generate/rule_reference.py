@@ -111,6 +111,7 @@ _CODED_RULES: Final = {
     "S-ROTATED": (_ANY, "The live value is an earlier version of the referenced secret"),
     "U-CREATED": (_ANY, "A new resource belongs to no stack, and has no critical value"),
     "U-RETAINED": (_ANY, "A retained resource belongs to no stack, and has no critical value"),
+    "U-USER": ("`IAM::User`", "A new one belongs to no stack"),
     "U-TRUST": ("`IAM::*Provider` `RolesAnywhere::TrustAnchor`", "A new one belongs to no stack"),
 }
 """The types and trigger of each rule that is written as code. `render_page` fails if one is missing."""

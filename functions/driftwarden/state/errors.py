@@ -119,7 +119,7 @@ def _translate_other_code(error: ClientError, call: StateBucketCall) -> StateErr
 
 def _translate_access_denied(error: ClientError, call: StateBucketCall) -> StateBucketError:
     action = f"Allow the caller {call.action}"
-    if call.key:
+    if call.key and call.action != "s3:ListBucket":
         action += " and s3:ListBucket, without which S3 hides whether an object exists"
 
     if call.owner_confirmed:

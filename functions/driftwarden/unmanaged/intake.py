@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -34,8 +34,9 @@ def admit_resources(
 ) -> Watchlist:
     """Return the list with the new resources that no stack has, and without those that one has imported.
 
-    What cannot be decided stays in `windows` and `retained`, and `problem` says why. A creation without an id
-    adds a notice.
+    What cannot be decided stays in `windows` and `retained`, and `problem` says why. A resource waits only
+    once for a stack that is unreadable or being deployed, because an intruder can cause both. It then joins
+    with `may_be_in_stack`. A creation without an id adds a notice.
     """
     search = _search_windows(watchlist, events, owners.access.region)
     resources = {resource.logical_id: resource for resource in watchlist.resources}
@@ -48,12 +49,20 @@ def admit_resources(
     owners.run(list(new.values()), watchlist.resources, set(watchlist.checked_revisions))
 
     unowned = {name: resource for name, resource in new.items() if name not in owners.owners}
-    doubts = {name: owners.find_doubt(resource) for name, resource in unowned.items()}
-    decided = [resource for name, resource in unowned.items() if not doubts[name]]
+    doubts = _find_first_doubts(unowned, owners, watchlist.waited_until)
+    waited_until = max([watchlist.waited_until, *(unowned[name].since for name in doubts)])
+    decided = [resource for name, resource in unowned.items() if name not in doubts]
     doubts |= dict.fromkeys(_list_postponed(decided), "More resources were created than a scan can read.")
-    resources |= {name: resource for name, resource in unowned.items() if not doubts[name]}
-    waiting = [resource for name, resource in unowned.items() if doubts[name]]
+    waiting = [resource for name, resource in unowned.items() if name in doubts]
     problem = search.problem or owners.failure or max(doubts.values(), default="")
+
+    joined = {name: resource for name, resource in unowned.items() if name not in doubts}
+    resources |= joined
+    for name, resource in resources.items():
+        if name in joined or resource.may_be_in_stack:
+            resources[name] = resource.model_copy(
+                update={"may_be_in_stack": bool(owners.find_doubt(resource))}
+            )
 
     windows = [(item.since, shift_timestamp(item.since)) for item in waiting if item.creator]
     update = {
@@ -61,6 +70,7 @@ def admit_resources(
         "retained": [resource for resource in waiting if not resource.creator],
         "resources": [resource for name, resource in resources.items() if name not in owners.owners],
         "checked_revisions": sorted(owners.revisions),
+        "waited_until": waited_until,
         "problem": redact(problem),
     }
     return watchlist.model_copy(update=update).add_notices(_describe_unnamed(created))
@@ -81,6 +91,17 @@ def restore_resources(watchlist: Watchlist, history: FindingHistory) -> Watchlis
     if len(resources) == len(watchlist.resources):
         return watchlist
     return watchlist.model_copy(update={"resources": list(resources.values()), "checked_revisions": []})
+
+
+def _find_first_doubts(
+    resources: Mapping[str, UnmanagedResource], owners: OwnerSearch, waited_until: str
+) -> dict[str, str]:
+    """Return why a stack may have a resource that has not waited yet, by logical id."""
+    doubts = {}
+    for name, resource in resources.items():
+        if resource.since > waited_until and (doubt := owners.find_doubt(resource)):
+            doubts[name] = doubt
+    return doubts
 
 
 def _list_postponed(resources: Sequence[UnmanagedResource]) -> list[str]:

@@ -1,7 +1,8 @@
 """Rates unmanaged resources with the ordinary scan, as if a template declared only their ids.
 
 Every setting then counts as added, and a harmless trust policy is already high. So only critical differences
-are findings. A resource without one has a single finding, which says that it exists.
+are findings. A resource without one has a single finding, which says that it exists. A new user always has
+that finding.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, TypeAlias
 
-from driftwarden.compare.severity.unmanaged import CREATED, NEW_TRUST, RETAINED
+from driftwarden.compare.severity.unmanaged import CREATED, NEW_TRUST, NEW_USER, RETAINED
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Evidence, Expectation, Observation
 from driftwarden.core.findings import Kind, ResourceResult, StackReport
@@ -42,6 +43,7 @@ MAX_HARMLESS: Final = 500
 """The most resources without a critical finding that stay listed. A CloudFormation stack has as many."""
 _SAFE_VALUES: Final = {"AWS::RDS::DBInstance": {"PubliclyAccessible": False}}
 """Declared because AWS's default can be unsafe, and an undeclared default is no difference."""
+_DOUBT: Final = "a stack may have this resource, because not every stack could be checked"
 
 _DELETED: Final = FindingEnd(FindingState.REMOVED, "the resource was deleted")
 _OMITTED: Final = FindingEnd(FindingState.REMOVED, "the list is full, so the resource is no longer scanned")
@@ -73,11 +75,18 @@ def select_differences(
     selected = []
     for result in map(AttachmentRater(scanner, rater).rate, results):
         record = scanner.state.records[result.record.logical_id]
+        resource = resources[record.logical_id]
         differences = []
-        for item in _list_differences(resources[record.logical_id], result, rater):
+        for item in _list_differences(resource, result, rater):
+            severity = item.severity
+            if resource.may_be_in_stack:
+                severity = rater.rate(result, item)
+                severity = replace(severity, reason=f"{severity.reason}; {_DOUBT}")
             expectation = Expectation(acceptance_scope=hash_scope(record, result.mask_path(item)))
             evidence = Evidence(expectation=expectation, observation=Observation())
-            differences.append(replace(item, revertible=False, parent=None, evidence=evidence))
+            differences.append(
+                replace(item, severity=severity, revertible=False, parent=None, evidence=evidence)
+            )
         selected.append(replace(result, differences=tuple(differences), duplicate_paths=frozenset()))
     return selected
 
@@ -97,10 +106,15 @@ def _list_differences(
         severity = RETAINED
     elif resource.type in CREATED_TYPES and CREATED_TYPES[resource.type].grants_trust:
         severity = NEW_TRUST
+    elif resource.type == "AWS::IAM::User":
+        severity = NEW_USER
     existence = Difference(path=(UNMANAGED_PATH,), live=value, kind=Kind.UNDECLARED, severity=severity)
     if severity is NEW_TRUST:
         return [existence]
-    return [item for item in result.differences if rater.is_critical(result, item)] or [existence]
+    critical = [item for item in result.differences if rater.is_critical(result, item)]
+    if severity is NEW_USER:
+        return [*critical, existence]
+    return critical or [existence]
 
 
 def was_read(resource: ResourceResult) -> bool:
@@ -128,12 +142,24 @@ def list_surplus(resources: Resources, report: StackReport) -> list[str]:
 
 
 def find_departures(
-    report: StackReport, owners: Mapping[str, str], surplus: Collection[str]
+    report: StackReport,
+    owners: Mapping[str, str],
+    surplus: Collection[str],
+    listed: Sequence[UnmanagedResource],
 ) -> dict[str, FindingEnd]:
-    """Return why resources leave the watchlist, by logical id. `owners` has the stacks that took some."""
+    """Return why resources leave the watchlist, by logical id.
+
+    Args:
+        report: The scan's result.
+        owners: The names of the stacks that have some resources, by logical id.
+        surplus: The result of `list_surplus`.
+        listed: The watchlist's resources before the scan.
+    """
     departures = dict.fromkeys(surplus, _OMITTED)
+    doubted = {resource.logical_id for resource in listed if resource.may_be_in_stack}
     for name, stack in owners.items():
-        departures[name] = FindingEnd(FindingState.DECLARED, f"the resource was imported into stack {stack}")
+        verb = "was found in" if name in doubted else "was imported into"
+        departures[name] = FindingEnd(FindingState.DECLARED, f"the resource {verb} stack {stack}")
     for resource in report.resources:
         if resource.outcome is Outcome.DELETED:
             departures[resource.logical_id] = _DELETED

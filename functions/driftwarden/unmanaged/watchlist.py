@@ -50,13 +50,14 @@ _MAX_NAME_LENGTH: Final = 80
 
 
 class UnmanagedResource(LenientModel):
-    """A resource that no stack has.
+    """A resource that no stack is known to have.
 
     Attributes:
         since: When it was created, or left its stack.
         creator: None unless event history showed the creation.
         former_stack: The name of the stack that left it behind, or "".
         is_rated: Whether a scan has read it.
+        may_be_in_stack: No search has covered every stack that could have it.
     """
 
     type: str
@@ -65,6 +66,7 @@ class UnmanagedResource(LenientModel):
     creator: Annotated[Writer, Record()] | None = None
     former_stack: str = ""
     is_rated: bool = False
+    may_be_in_stack: bool = False
 
     @property
     def logical_id(self) -> str:
@@ -85,6 +87,8 @@ class Watchlist(FactRecord):
         is_global_only: See `list_creations`.
         retained: The resources that stacks left behind. Another stack may have imported them.
         checked_revisions: The revisions of the stacks that are known to have none of `resources`.
+        waited_until: The `since` of the newest resource that has waited for a stack. It and all older
+            ones wait no longer.
         problem: Why the last scan left something undecided, or "".
         omitted: Number of harmless resources that were dropped because the list was full.
     """
@@ -95,6 +99,7 @@ class Watchlist(FactRecord):
     retained: list[UnmanagedResource] = Field(default=[])
     resources: list[UnmanagedResource] = Field(default=[])
     checked_revisions: list[str] = Field(default=[])
+    waited_until: Timestamp | Literal[""] = ""
     problem: str = ""
     omitted: int = 0
 

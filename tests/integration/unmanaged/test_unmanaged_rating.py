@@ -142,10 +142,12 @@ def create_user(route: str, action: str) -> UnmanagedResource:
 
 
 @pytest.mark.parametrize("route", ["policy", "policy of a group", "group"])
-@pytest.mark.parametrize(("action", "rule"), [("*", "A-ADMIN"), ("logs:PutLogEvents", "U-CREATED")])
-def test_user_is_rated_by_its_groups_and_policies(route: str, action: str, rule: str) -> None:
+@pytest.mark.parametrize(
+    ("action", "rules"), [("*", ["A-ADMIN", "U-USER"]), ("logs:PutLogEvents", ["U-USER"])]
+)
+def test_user_is_rated_by_its_groups_and_policies(route: str, action: str, rules: list[str]) -> None:
     report = scan_resources([create_user(route, action)])
-    assert [finding.severity.rule for finding in report.findings] == [rule]
+    assert [finding.severity.rule for finding in report.findings] == rules
 
 
 @pytest.mark.parametrize("code", ["AccessDenied", "ServiceFailure"])
@@ -161,7 +163,7 @@ def test_unreadable_policy_hides_no_other_critical_value(errors: dict[str, str])
     boto3.client("iam").attach_user_policy(UserName="backup", PolicyArn=f"arn:aws:iam::{ACCOUNT}:policy/logs")
     errors["GetPolicyVersion"] = "AccessDenied"
     report = scan_resources([user])
-    assert [finding.path for finding in report.findings] == [("Groups", "team")]
+    assert [finding.path for finding in report.findings] == [("Groups", "team"), ("Unmanaged",)]
     assert [gap.path[0] for gap in report.resources[0].gaps if gap.fixable] == ["ManagedPolicyArns"]
 
 

@@ -133,7 +133,7 @@ def test_finding_ends_and_the_placeholder_leaves_the_fleet(fleet: CreationFleet,
 
 
 def test_acceptance_ends_the_finding_until_the_resource_is_created_again(fleet: CreationFleet) -> None:
-    fleet.create_admin_user("backup")
+    fleet.create_admin_role("backup")
     fleet.create_queue("jobs")
     fleet.run_hours()
     for name in fleet.levels:
@@ -141,9 +141,9 @@ def test_acceptance_ends_the_finding_until_the_resource_is_created_again(fleet: 
         assert result.status == 0, result.err
     assert {alert["topic"] for alert in fleet.run()} == {"alerts"}
     assert fleet.levels == {}
-    fleet.create_admin_user("backup")
+    fleet.create_admin_role("backup")
     (alert,) = fleet.run_hours()
-    assert (alert["severity"], fleet.levels) == ("critical", {"User-backup": "critical"})
+    assert (alert["severity"], fleet.levels) == ("critical", {"Role-backup": "critical"})
 
 
 def test_one_rule_quiets_a_role_below_critical(fleet: CreationFleet) -> None:
@@ -212,7 +212,7 @@ def test_only_a_deploy_that_started_earlier_delays_the_alert(fleet: CreationFlee
     fleet.wait(0.2)
     fleet.account.deploy("Shop", Orders=build_queue("orders")).set_status("UPDATE_IN_PROGRESS")
     role = fleet.create_admin_role("slow", CLOUDFORMATION)
-    fleet.run_hours(3)
+    fleet.run_hours()
     assert fleet.levels.keys() == {"User-backup"}
     fleet.account.deploy("Shop", Orders=build_queue("orders"), Role=role)
     assert (fleet.run_hours(), set(fleet.levels)) == ([], {"User-backup"})
@@ -234,9 +234,8 @@ def test_cdkd_deploy_that_started_later_delays_no_alert(
     assert fleet.levels.keys() == listed
 
 
-@pytest.mark.parametrize("fault", ["LookupEvents", "GetObject cdkd/", "PutObject unmanaged/"])
+@pytest.mark.parametrize("fault", ["LookupEvents", "PutObject unmanaged/"])
 def test_failure_is_retried_and_named_after_a_day(fleet: CreationFleet, fault: str) -> None:
-    fleet.deploy_with_cdkd("Unwatched")
     fleet.create_admin_user("backup")
     fleet.account.fault = fault
     assert fleet.run_hours(3) == []
@@ -271,16 +270,16 @@ def test_creation_while_the_stacks_cannot_be_listed_is_found_later(fleet: Creati
 
 
 def test_failed_read_ends_nothing_and_is_retried(fleet: CreationFleet) -> None:
-    fleet.create_admin_user("backup")
-    fleet.account.fault = "GetUser"
+    fleet.create_admin_role("backup")
+    fleet.account.fault = "GetRole"
     assert fleet.run_hours() == []
     fleet.account.fault = ""
     assert len(fleet.run_hours(1)) == 1
-    fleet.account.fault = "GetUser"
+    fleet.account.fault = "GetRole"
     assert fleet.run() == []
-    assert fleet.levels["User-backup"] == "critical"
+    assert fleet.levels["Role-backup"] == "critical"
     (gap,) = fleet.run(hours=24)
-    assert "GetUser" in gap["text"]
+    assert "GetRole" in gap["text"]
 
 
 def test_role_whose_record_is_too_large_to_name_it_is_announced_once(fleet: CreationFleet) -> None:

@@ -10,6 +10,10 @@ CREATED: Final = Severity(
 RETAINED: Final = Severity(
     level=SeverityLevel.LOW, reason="a stack left the resource behind", rule="U-RETAINED"
 )
+NEW_USER: Final = Severity(
+    level=SeverityLevel.CRITICAL, reason="an IAM user was created outside any stack", rule="U-USER"
+)
+"""A user's key or password lets someone in from outside, whatever its permissions are today."""
 NEW_TRUST: Final = Severity(
     level=SeverityLevel.CRITICAL,
     reason="an identity provider or trust anchor was created outside any stack",
