@@ -34,6 +34,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.state.acceptances import hash_scope
 from driftwarden.unmanaged.attachments import AttachmentRater
 from driftwarden.unmanaged.creations import CREATED_TYPES
+from driftwarden.unmanaged.service_accounts import rate_service_accounts
 from driftwarden.unmanaged.watchlist import REVISION, UnmanagedResource
 
 Resources: TypeAlias = Mapping[str, UnmanagedResource]
@@ -73,7 +74,10 @@ def select_differences(
     """Return the results with only the differences that become findings."""
     rater = DifferenceRater(scanner)
     selected = []
-    for result in map(AttachmentRater(scanner, rater).rate, results):
+    attachments = AttachmentRater(scanner, rater)
+    for scanned in results:
+        # In this order, because an unreadable policy is retried only if nothing else is critical.
+        result = attachments.rate(rate_service_accounts(scanned, rater, scanner.context.account_id))
         record = scanner.state.records[result.record.logical_id]
         resource = resources[record.logical_id]
         differences = []

@@ -1,4 +1,4 @@
-"""The severity of a resource that belongs to no stack, apart from its properties."""
+"""The severities that only a resource outside any stack can have."""
 
 from typing import Final
 
@@ -18,4 +18,9 @@ NEW_TRUST: Final = Severity(
     level=SeverityLevel.CRITICAL,
     reason="an identity provider or trust anchor was created outside any stack",
     rule="U-TRUST",
+)
+SERVICE_ACCOUNT_TRUST: Final = Severity(
+    level=SeverityLevel.HIGH,
+    reason="outside any stack, only one service account of an EKS cluster is trusted",
+    rule="A-TRUST-OIDC",
 )
