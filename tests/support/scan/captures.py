@@ -25,7 +25,7 @@ from driftwarden.core.model import (
     StackState,
     StateOrigin,
 )
-from driftwarden.core.rules.ignore_rules import RuleUsage
+from driftwarden.core.rules.ignore_rules import RuleUsage, SeverityRule
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
@@ -115,6 +115,7 @@ class WatchedResource(ScannerMemory):
         self.responses: dict[str, Any] = {}
         self.other_stacks: OtherStacks = NO_OTHER_STACKS
         self.trusted_accounts: list[str] = []
+        self.critical_rules: list[SeverityRule] = []
         self.differences: list[Difference] = []
         self.suppressed: list[Difference] = []
         self.decisions: dict[str, str] = {}
@@ -192,6 +193,7 @@ class WatchedResource(ScannerMemory):
             resolver=OfflineResolver(),
             records_decisions=why,
             trusted_accounts=self.trusted_accounts,
+            critical_rules=self.critical_rules,
             policy=DriftPolicy(strict=True, undeclared="drift"),
             context=ComparisonContext(
                 region=self._ref.region,

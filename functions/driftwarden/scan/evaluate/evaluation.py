@@ -38,7 +38,6 @@ from driftwarden.core.model import (
     Path,
     ResourceState,
     Severity,
-    SeverityLevel,
     StackId,
     StackState,
 )
@@ -58,14 +57,10 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.unsettled import UNSETTLED_REASON, find_unsettled
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.secrets.by_path.mask import get_nested_value
-from driftwarden.secrets.output.findings import exposes_credential
 from driftwarden.secrets.output.physical_ids import list_secret_ids, mask_physical_id
 from driftwarden.secrets.text.references import MASK
 
 _NOT_SELECTED = Suppression(kind=SuppressionKind.NOT_SELECTED, reason=NOT_SELECTED)
-_PLAINTEXT_CREDENTIAL = Severity(
-    level=SeverityLevel.HIGH, reason="a credential is stored in plaintext", rule="S-PLAINTEXT"
-)
 _UNVERIFIED_NOTE = (
     "the expected value is no longer known, so Driftwarden cannot verify the live one: if it is correct, "
     "accept it"
@@ -187,13 +182,7 @@ class StackEvaluator:
         return tuple(apply_selection(self._only, result.record.logical_id, item) for item in decided)
 
     def _rate(self, result: ResourceScanResult, difference: Difference) -> Severity:
-        record = result.record
-        baseline = result.resolved_baseline
-        severity = self._rater.rate(result, difference)
-        # Raise a plaintext credential to high, unless an earlier step has rated it, as for a rotated secret.
-        is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))
-        if is_minor and baseline and exposes_credential(difference, baseline, record):
-            severity = _PLAINTEXT_CREDENTIAL
+        severity = self._rater.rate_finding(result, difference)
         for note in self._iter_notes(result, difference):
             severity = replace(severity, reason=f"{severity.reason}; {note}")
         return severity

@@ -16,84 +16,18 @@ Terms:
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from functools import cached_property
+from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.rules.elements import get_property, has_ordered_elements
-from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Finding, Suppression
+from driftwarden.core.findings import Suppression
 from driftwarden.core.formatting.paths import Wildcard, format_path, matches_path, matches_segment
-from driftwarden.core.model import ABSENT, Path, SeverityLevel
-from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.model import SeverityLevel
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_scalars
 from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
 from driftwarden.scan.evaluate.rule_log import RuleLog
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.rule_candidate import RuleCandidate
 from driftwarden.secrets import MASK
-from driftwarden.secrets.output.findings import strip_fingerprints
-
-
-@dataclass(frozen=True)
-class SuppressionCandidate:
-    """A difference that rules and acceptances are matched against."""
-
-    result: ResourceScanResult
-    difference: Difference
-
-    @cached_property
-    def finding(self) -> Finding:
-        return self.result.redact(self.difference)
-
-    @cached_property
-    def live(self) -> Any:
-        return strip_fingerprints(self.finding.live)
-
-    @cached_property
-    def _ordered_list(self) -> Finding | None:
-        """The whole list, if the finding is an element of an ordered one, such as a function's layers."""
-        whole = self.difference.parent
-        if whole and has_ordered_elements(get_property(self.result.record.resource_type, whole.path)):
-            return self.result.redact(whole)
-        return None
-
-    @cached_property
-    def _paths(self) -> list[Path]:
-        """The finding's path. A rule can also name an element of an ordered list by its text or position."""
-        paths: list[Path] = [self.difference.printed_path]
-        whole = self._ordered_list
-        if whole is None:
-            return paths
-        if self.live is ABSENT:
-            return [*paths, (*whole.path, str(strip_fingerprints(self.finding.expected)))]
-        paths.append((*whole.path, str(self.live)))
-        elements = strip_fingerprints(whole.live)
-        if isinstance(elements, list) and elements.count(self.live) == 1:
-            paths.append((*whole.path, elements.index(self.live)))
-        return paths
-
-    def is_addressed(self, rule: FileRule) -> bool:
-        """Return whether the rule is for this resource and path, whatever the value."""
-        is_same_path = any(matches_path(rule.path, path) for path in self._paths)
-        return is_same_path and rule.matches_resource(self.result.record)
-
-    def is_covered(self, rule: FileRule) -> bool:
-        """Return whether the rule matches the resource, the path and the live value."""
-        if not self.is_addressed(rule):
-            return False
-        if not rule.conditions or rule.matches_live(self.live):
-            return True
-        whole = self._ordered_list
-        if whole is None or not matches_path(rule.path, whole.path):
-            return False
-        return rule.matches_live(strip_fingerprints(whole.live))
-
-    def is_addressed_in_part(self, rule: FileRule) -> bool:
-        """Return whether the rule's path leads into the finding's value."""
-        path = remove_target(self.difference.printed_path)
-        leads_inside = 0 < len(path) < len(rule.path) and matches_path(rule.path[: len(path)], path)
-        return leads_inside and rule.matches_resource(self.result.record)
 
 
 class IgnoreMatcher:
@@ -104,7 +38,7 @@ class IgnoreMatcher:
         self._log = log
 
     def match(
-        self, candidate: SuppressionCandidate, level: SeverityLevel, rules: Sequence[IgnoreRule]
+        self, candidate: RuleCandidate, level: SeverityLevel, rules: Sequence[IgnoreRule]
     ) -> Suppression | None:
         """Return a suppression if one rule covers the finding, or the rules cover all its changed parts."""
         allowed = [rule for rule in rules if rule.max_severity.is_at_least(level)]
@@ -159,7 +93,7 @@ class IgnoreMatcher:
                 f"{rule} does not apply to a {level} finding: its max_severity is {rule.max_severity}"
             )
 
-    def _warn_if_overruled(self, candidate: SuppressionCandidate, covering: Sequence[IgnoreRule]) -> None:
+    def _warn_if_overruled(self, candidate: RuleCandidate, covering: Sequence[IgnoreRule]) -> None:
         """Warn if a rule without limits hides what a rule for the same or a nested path would report."""
         for broad in (rule for rule in covering if not rule.is_limited):
             for rule in self._all_rules:

@@ -37,12 +37,12 @@ from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, RuleUsage, SeverityRule
 from driftwarden.findings.model.edits import Author
 from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher, may_have_lost_attachment
-from driftwarden.scan.evaluate.ignore_matching import IgnoreMatcher, SuppressionCandidate
+from driftwarden.scan.evaluate.ignore_matching import IgnoreMatcher
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem
 from driftwarden.scan.evaluate.rule_log import RuleLog
 from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.rule_candidate import RuleCandidate
 
-_ANY_BUILT_IN_RULE: Final = ""
 _READ_CAUSES: Final = (
     NotComparedCause.READ_FAILED,
     NotComparedCause.REFUSED,
@@ -99,7 +99,7 @@ class RuleMatcher:
         An override can raise the severity of a suppressed difference. It cannot lower it, because that would
         conceal what is hidden.
         """
-        candidate = SuppressionCandidate(result, difference)
+        candidate = RuleCandidate(result, difference)
         severity = self._override(candidate, built_in)
         level = severity.highest_level
         # Ignore rules are matched even if another suppression wins, so that they are not reported as unused.
@@ -155,9 +155,7 @@ class RuleMatcher:
                 return replace(gap, acknowledged_by=rule.suppression.by)
         return gap
 
-    def _match_ignore_rules(
-        self, candidate: SuppressionCandidate, level: SeverityLevel
-    ) -> Suppression | None:
+    def _match_ignore_rules(self, candidate: RuleCandidate, level: SeverityLevel) -> Suppression | None:
         """Return the suppression by the ignore rules without `by`, if any."""
         suppression = self._ignore_matcher.match(candidate, level, self._ignore)
         if suppression and suppression.pins_value and may_have_lost_attachment(candidate.finding):
@@ -167,7 +165,7 @@ class RuleMatcher:
             return replace(suppression, pins_value=False)
         return suppression
 
-    def _find_routine(self, candidate: SuppressionCandidate, level: SeverityLevel) -> Suppression | None:
+    def _find_routine(self, candidate: RuleCandidate, level: SeverityLevel) -> Suppression | None:
         """Return a suppression if the tool that manages the stack is known to make this change.
 
         Anyone can give a stack a tool's name, so a critical change is never routine.
@@ -182,7 +180,7 @@ class RuleMatcher:
             return None
         return Suppression(kind=SuppressionKind.RULE, reason=reason, managed_by=tool.name)
 
-    def _list_rule_roles(self, candidate: SuppressionCandidate) -> tuple[str, ...]:
+    def _list_rule_roles(self, candidate: RuleCandidate) -> tuple[str, ...]:
         """Return the roles of the rules with `by` whose paths cover the finding, or lead into its value."""
         roles = [
             shorten_role(rule.by, self._account)
@@ -191,9 +189,7 @@ class RuleMatcher:
         ]
         return tuple(dict.fromkeys(roles))
 
-    def _match_author_rules(
-        self, candidate: SuppressionCandidate, level: SeverityLevel
-    ) -> dict[str, Suppression]:
+    def _match_author_rules(self, candidate: RuleCandidate, level: SeverityLevel) -> dict[str, Suppression]:
         """Return each role whose rules would hide the finding if it were the confirmed author."""
         trusted = {}
         by_role = group_by(self._author_rules, lambda rule: shorten_role(rule.by, self._account))
@@ -204,7 +200,7 @@ class RuleMatcher:
         return trusted
 
     def _suppress_by_author(
-        self, candidate: SuppressionCandidate, trusted: dict[str, Suppression]
+        self, candidate: RuleCandidate, trusted: dict[str, Suppression]
     ) -> Suppression | None:
         if not trusted or self._find_author is None:
             return None
@@ -218,11 +214,9 @@ class RuleMatcher:
             )
         return trusted.get(author.confirmed_role)
 
-    def _override(self, candidate: SuppressionCandidate, built_in: Severity) -> Severity:
+    def _override(self, candidate: RuleCandidate, built_in: Severity) -> Severity:
         """Apply the last matching severity rule that has not expired."""
-        # An override can be restricted to the findings of one built-in severity rule.
-        applicable = [item for item in self._overrides if item.rule in (_ANY_BUILT_IN_RULE, built_in.rule)]
-        matching = [item for item in applicable if candidate.is_covered(item)]
+        matching = [item for item in self._overrides if candidate.is_overridden(item, built_in)]
         self._log.record_matches(matching)
         in_force = self._log.list_in_force(matching)
         if not in_force:
@@ -233,9 +227,7 @@ class RuleMatcher:
         return replace(built_in, level=override.level, built_in_level=built_in.level, reason=reason)
 
 
-def _match_acceptances(
-    candidate: SuppressionCandidate, acceptances: AcceptanceMatcher | None
-) -> Suppression | None:
+def _match_acceptances(candidate: RuleCandidate, acceptances: AcceptanceMatcher | None) -> Suppression | None:
     if not acceptances:
         return None
     return acceptances.suppress(candidate.difference, candidate.finding)

@@ -2,20 +2,28 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from dataclasses import replace
 from functools import cache, cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.model import UNKNOWN, Severity, SeverityLevel
+from driftwarden.core.rules.ignore_rules import SeverityRule
 from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.rule_candidate import RuleCandidate
 from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.secrets.output.findings import exposes_credential
 
 if TYPE_CHECKING:
     from driftwarden.compare.severity.classify import StackClassifier
 
 _UNRATED: Final = Severity(
     level=SeverityLevel.HIGH, reason="an internal error prevented the rating, so check this edit", rule=""
+)
+_PLAINTEXT_CREDENTIAL: Final = Severity(
+    level=SeverityLevel.HIGH, reason="a credential is stored in plaintext", rule="S-PLAINTEXT"
 )
 
 
@@ -24,7 +32,7 @@ def _get_unrated(*_args: object, **_kwargs: object) -> Severity:
 
 
 class DifferenceRater:
-    """Gives the built-in severity. The rule file's overrides are applied later, by `evaluate/rules.py`."""
+    """Gives the built-in severity, and decides what is critical. `evaluate/rules.py` sets the final level."""
 
     def __init__(self, scanner: ResourceScanner) -> None:
         self._scanner = scanner
@@ -46,6 +54,16 @@ class DifferenceRater:
         rated = difference.unhashed or difference
         return self.classifier.classify(rated, record.resource_type, declared, result.differences)
 
+    def rate_finding(self, result: ResourceScanResult, difference: Difference) -> Severity:
+        """Return the severity that a finding has before any override: at least high for a credential."""
+        severity = self.rate(result, difference)
+        baseline = result.resolved_baseline
+        # Keep the rating of an earlier step, as for a rotated secret.
+        is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))
+        if is_minor and baseline and exposes_credential(difference, baseline, result.record):
+            return _PLAINTEXT_CREDENTIAL
+        return severity
+
     def list_lowering_accounts(self, difference: Difference, severity: Severity) -> tuple[str, ...]:
         """Return the entries of `trusted_accounts` without which a rated difference would be critical."""
         if not self._scanner.trusted_accounts:
@@ -54,9 +72,38 @@ class DifferenceRater:
         return tuple(account for account in accounts if account != self._scanner.context.account_id)
 
     def is_critical(self, result: ResourceScanResult, difference: Difference) -> bool:
-        """Return whether a difference is too severe to assume that a deploy made it."""
+        """Return whether the built-in severity or any `[[severity]]` entry makes a difference critical."""
+        if self._is_built_in_critical(result, difference):
+            return True
+        return self._matches_any(result, difference, self._scanner.critical_rules)
+
+    def is_critical_at_first_read(self, result: ResourceScanResult, difference: Difference) -> bool:
+        """Return whether a value that AWS may have chosen, and that may never have changed, is critical.
+
+        An entry counts only if it names the value. Without that condition, it says that a change is critical.
+        The built-in severity counts for watched fields. For properties, `compare/unsafe.py` has already
+        reported the unsafe values, except for AWS's own, such as a public database in the default VPC.
+        """
+        is_watched = result.watched is not None and difference.path[0] in result.watched.fields
+        if is_watched and self._is_built_in_critical(result, difference):
+            return True
+        rules = [rule for rule in self._scanner.critical_rules if rule.conditions]
+        return self._matches_any(result, difference, rules)
+
+    def _is_built_in_critical(self, result: ResourceScanResult, difference: Difference) -> bool:
         severity = self.rate(result, difference)
         return severity is _UNRATED or severity.level is SeverityLevel.CRITICAL
+
+    def _matches_any(
+        self, result: ResourceScanResult, difference: Difference, rules: Sequence[SeverityRule]
+    ) -> bool:
+        if not rules:
+            return False
+        # As in a finding from the snapshot, a stored hash is shown as a mask.
+        printed = replace(difference, printed_path=result.mask_path(difference), revertible=False)
+        candidate = RuleCandidate(result, printed)
+        built_in = self.rate_finding(result, difference)
+        return any(candidate.is_overridden(rule, built_in) for rule in rules)
 
     @cached_property
     def classifier(self) -> StackClassifier:

@@ -33,6 +33,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.core.property_paths import is_within, iter_strings, replace_value
+from driftwarden.core.rules.ignore_rules import SeverityRule
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.read.access import ReadAccess
@@ -87,6 +88,7 @@ class ResourceScanner:
     one scan share `account_listings` and `asset_hashes`.
     `accepted_captures` is the result of `find_accepted_captures` if the scan follows cdkd.
     `unabridged` has the logical ids whose children are all read, whatever that costs.
+    `critical_rules` are the stack's unexpired severity overrides whose level is critical.
     """
 
     state: StackState
@@ -102,6 +104,7 @@ class ResourceScanner:
     unabridged: Collection[str] = ()
     list_members: Callable[[str], Collection[str]] = lambda _: ()
     trusted_accounts: Collection[str] = ()
+    critical_rules: Sequence[SeverityRule] = ()
     account_listings: AccountListings = field(default_factory=AccountListings)
     asset_hashes: AssetHashes = field(default_factory=AssetHashes)
     definitions: dict[str, str] = field(default_factory=dict, repr=False)

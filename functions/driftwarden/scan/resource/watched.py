@@ -64,7 +64,7 @@ class WatchedValues:
         values |= dict.fromkeys(unread, UNKNOWN)
         return {name: value for name, value in values.items() if value is not ABSENT}
 
-    def merge(self, name: str, stored: Any, *, has_other_botocore: bool) -> Any:
+    def merge(self, name: str, stored: Any) -> Any:
         """Return the value to expect: the live one to adopt a change, or `stored` to report it."""
         live = self.values.get(name, ABSENT)
         if live is UNKNOWN:
@@ -80,8 +80,6 @@ class WatchedValues:
         is_undeclared_by_deploy = stored == DECLARED and live == field.empty
         if live in (DECLARED, *field.safe) or is_undeclared_by_deploy or self._is_explained(field, live):
             return live
-        if has_other_botocore:
-            return _add_new_fields(stored, live)
         return stored
 
     def check_other_stacks(self, name: str) -> Answer:
@@ -143,10 +141,3 @@ def _matches(declared: Any, value: Any) -> bool:
     if callable(declared):
         return bool(declared(value))
     return declared in (ALL_ELEMENTS, value)
-
-
-def _add_new_fields(stored: Any, live: Any) -> Any:
-    """Return a stored object with the fields that only the live one has. A newer botocore returns more."""
-    if not (stored and isinstance(stored, Mapping) and isinstance(live, Mapping)):
-        return stored
-    return {**live, **{name: _add_new_fields(value, live.get(name)) for name, value in stored.items()}}

@@ -107,8 +107,7 @@ class SnapshotDiffer:
         origins = OriginFinder(self._rater)
         stored = self._follow_pending(result, stored, origins).adopt_applied(result)
         builder = ExpectedValuesBuilder(self.scanner, self.findings, origins, self.now)
-        adopter = NewReadAdopter(self._rater, self.findings)
-        expected = adopter.reject_critical(result, builder.build(result, stored, encoder))
+        expected = builder.build(result, stored, encoder)
 
         comparison = ReadComparison(result, expected, self.scanner, self.findings, origins)
         if comparison.needs_rescan():
@@ -119,6 +118,7 @@ class SnapshotDiffer:
 
         earlier = _get_deployment(stored)
         compared = comparison.compare(earlier, self.now, saves_snapshots=self.saves_snapshots)
+        adopter = NewReadAdopter(self._rater, origins, self.findings)
         compared, expected = adopter.adopt(compared, expected, self.now)
         if self._is_changing(result):  # These values must not become expected.
             return ResourceDiff(compared.result, stored or create_snapshot(self.now))
@@ -186,7 +186,7 @@ class SnapshotDiffer:
                 checked, ended_acceptances=frozenset(next_snapshot.deployment.ended_acceptances)
             )
         if self.saves_snapshots and checked.resolved_baseline:
-            checked = mark_outdated_values(checked, stored, self.scanner.state)
+            checked = mark_outdated_values(checked, stored, self.scanner.state, OriginFinder(self._rater))
         return ResourceDiff(checked, next_snapshot)
 
     def _exclude_failure_effects(

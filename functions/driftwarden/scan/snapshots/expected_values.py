@@ -20,10 +20,12 @@ from driftwarden.scan.snapshots.deploys.deployment_change import DeploymentChang
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import OriginFinder
 from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.values.adoption import AdoptionFilter
 from driftwarden.scan.snapshots.values.deployments import describe_deployment
 from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values
 from driftwarden.scan.snapshots.values.updates import (
     follow_deploy,
+    follow_replacement,
     follow_stack_tags,
     update_read_formats,
 )
@@ -64,7 +66,15 @@ class ExpectedValuesBuilder:
     ) -> ExpectedValues:
         """Return what to expect of a resource that was read. `stored` is None if it has no snapshot yet."""
         record = encoder.record
-        snapshot, deployment = self._follow_deployment(stored, result, encoder)
+        adoption = AdoptionFilter(
+            result=result,
+            encoder=encoder,
+            context=self.scanner.context,
+            origins=self.origins,
+            open_paths=self.findings.list_open_paths(result),
+        )
+        snapshot, deployment = self._follow_deployment(stored, result, encoder, adoption)
+        deployment = adoption.filter_watched(deployment, snapshot.deployment)
         still_open_paths = self.findings.list_still_open_paths(result)
 
         # Where cdkd absorbed an edit, expect the earlier value, unless an operator accepted the edit.
@@ -82,15 +92,18 @@ class ExpectedValuesBuilder:
         )
 
     def _follow_deployment(
-        self, stored: ResourceSnapshot | None, result: ResourceScanResult, encoder: ValueEncoder
+        self,
+        stored: ResourceSnapshot | None,
+        result: ResourceScanResult,
+        encoder: ValueEncoder,
+        adoption: AdoptionFilter,
     ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
         """Return the snapshot to continue with, and the resource's current deployment."""
         record = encoder.record
         origin = self.scanner.state.origin
         if stored is None or stored.deployment is None:
-            return create_snapshot(self.now), describe_deployment(
-                encoder, origin, read_undeclared_values(result, record)
-            )
+            first = describe_deployment(encoder, origin, read_undeclared_values(result, record))
+            return create_snapshot(self.now), adoption.filter_first_read(first, replaced={})
 
         old = stored.deployment
         if old.read_formats != get_read_formats(record):
@@ -100,13 +113,15 @@ class ExpectedValuesBuilder:
             old = update_read_formats(
                 old, changed, encoder.encode(read_undeclared_values(result, record)), record
             )
+            old = adoption.filter_new_formats(old, stored.deployment.undeclared_values or {})
         # The ETag identifies the stack's state, so an equal one means that nothing was deployed.
         if old.state_etag == origin.etag:
             return stored, old
 
         new = describe_deployment(encoder, origin, read_undeclared_values(result, record))
         if old.identity != new.identity:  # The resource was replaced.
-            return create_snapshot(self.now), new
+            snapshot = follow_replacement(create_snapshot(self.now), stored)
+            return snapshot, adoption.filter_first_read(new, replaced=old.undeclared_values or {})
         change = DeploymentChange(self.findings.list_open(record.logical_id), old, new, encoder)
         deployment = change.apply(result, self.scanner.context, self.origins)
         failure = self.scanner.state.failed_operation

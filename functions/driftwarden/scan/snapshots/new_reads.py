@@ -1,32 +1,31 @@
 """Adopts what a new release reads for the first time, so that an upgrade causes no alert.
 
 Suppose that a release starts to list a repository's triggers. A trigger that someone added last year is no
-news, so the first scan that can list them adopts it. A later change or a second trigger is a finding. A
-critical value is never adopted, and a high one only within `_MAX_WAIT` of the upgrade.
+news, so the first scan that can list them adopts it. A later change or a second trigger is a finding.
+`find_origin` decides, and a high value has evidence only within `_MAX_WAIT` of the upgrade.
 
-A name is new if the type's `read_formats` has it and the snapshot does not, or if it is a watched field that
-the snapshot lacks. A resource without a snapshot has no new names.
+A name is new if the type's `read_formats` has it and the snapshot does not. A resource without a snapshot has
+no new names. This module is about what the comparison with the template reports, and `values/adoption.py`
+about what only the snapshot compares.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, Final
-
-import botocore
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.core.model import ABSENT, UNKNOWN, SeverityLevel
+from driftwarden.core.model import SeverityLevel
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.expected_values import ExpectedValues
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.read_comparison import ComparedRead
 from driftwarden.scan.snapshots.storage.document import AdoptedValue
 from driftwarden.scan.snapshots.values.correct_values import sort_lists
@@ -40,27 +39,8 @@ class NewReadAdopter:
     """Works on one stack. `findings` has those of earlier scans."""
 
     rater: DifferenceRater
+    origins: OriginFinder
     findings: OpenFindingChecker
-
-    def reject_critical(self, result: ResourceScanResult, expected: ExpectedValues) -> ExpectedValues:
-        """Expect a new watched field to be empty if its value is critical. The snapshot adopts all others."""
-        earlier = expected.snapshot.deployment
-        if not (earlier and result.watched):
-            return expected
-
-        undeclared_values = dict(expected.deployment.undeclared_values or {})
-        for name, value in result.watched.values.items():
-            empty = result.watched.fields[name].empty
-            if name in (earlier.undeclared_values or {}) or empty is ABSENT or value in (empty, UNKNOWN):
-                continue
-            if self.rater.is_critical(result, Difference(path=(name,), expected=empty, live=value)):
-                undeclared_values[name] = empty
-        if undeclared_values == (expected.deployment.undeclared_values or {}):
-            return expected
-        return replace(
-            expected,
-            deployment=expected.deployment.model_copy(update={"undeclared_values": undeclared_values}),
-        )
 
     def adopt(
         self, compared: ComparedRead, expected: ExpectedValues, now: str
@@ -89,15 +69,15 @@ class NewReadAdopter:
                 adopted.append(entry)
 
         unread_names = tuple(sorted(new_names & unread))
+        ended = {item.path for item in snapshot.adopted} - {item.path for item in adopted}
         update: dict[str, Any] = {
+            "origins": tuple(item for item in snapshot.origins if item.path not in ended),
             "adopted": tuple(adopted),
             "unread_names": unread_names,
             "unread_since": None,
         }
         if unread_names:
             update["unread_since"] = unread_since
-        if result.watched and any(isinstance(value, Mapping) for value in result.watched.values.values()):
-            update["botocore_version"] = botocore.__version__
         result = replace(result, differences=tuple(reported))
         return replace(compared, result=result), replace(
             expected, snapshot=snapshot.model_copy(update=update)
@@ -118,11 +98,13 @@ class NewReadAdopter:
         self, result: ResourceScanResult, item: Difference, expected: ExpectedValues, *, is_overdue: bool
     ) -> AdoptedValue | None:
         """Return the entry that adopts a difference, or None if it must be reported."""
-        if not _is_undeclared(item) or self.findings.has_finding(result, item.path):
+        if not _is_undeclared(item):
             return None
-        if self.rater.is_critical(result, item):
-            return None
+        evidence = DeployEvidence.NEWLY_READ
         if is_overdue and self.rater.rate(result, item).level is SeverityLevel.HIGH:
+            evidence = DeployEvidence.READ_LATE
+        is_reported = self.findings.has_finding(result, item.path)
+        if not self.origins.find(result, [item], evidence, is_reported=is_reported).is_deploy:
             return None
         is_secret = item.hides_values or expected.encoder.is_secret(item.path, item.live)
         value_hash = expected.encoder.hash(_normalize(item), is_secret=is_secret)

@@ -6,6 +6,9 @@ A caller supplies the `DeployEvidence` that it found, and `find_origin` applies 
 2. Without proof, a deploy never explains the value of an open finding, or a critical value.
 3. Any other value that a deploy may have set is adopted: later scans expect it.
 
+The same rule applies to a value that AWS may have filled in, or that a scan reads for the first time. A value
+is critical if its built-in severity or a `[[severity]]` entry says so.
+
 For example, a deploy changes one field of a bucket's `AccessRules`, and an omitted field has changed too. The
 evidence is `PROPERTY_CHANGED`, which is only an assumption. So the new value is adopted, unless it makes the
 bucket public.
@@ -18,7 +21,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Path
@@ -60,10 +63,15 @@ class DeployEvidence(Enum):
     PENDING_APPLIED = Strength.ASSUMPTION, "AWS applied a change that a deploy had left pending"
     STILL_CREATING = Strength.ASSUMPTION, "AWS is still creating the resource after a deploy in express mode"
     DETACHED_FOR_DELETION = Strength.ASSUMPTION, "CloudFormation removes it before it deletes the resource"
+    FIRST_READ = Strength.ASSUMPTION, "The first scan found this value, which AWS may have chosen"
+    NEWLY_READ = Strength.ASSUMPTION, "A scan read this value for the first time, or in a new format"
+    RESOURCE_REPLACED = Strength.ASSUMPTION, "A deploy replaced the resource"
+    FILLED_IN_BY_AWS = Strength.ASSUMPTION, "AWS has introduced this field, or chooses its value"
 
     FAILED_DEPLOY = Strength.DOUBT, "A failed deploy may have left this value"
 
     CHANGED_LATER = Strength.NONE, "It changed between two scans after the failed deploy"
+    READ_LATE = Strength.NONE, "It is high, and could not be read for days after an upgrade"
     NONE = Strength.NONE, "No deploy can have set this value"
 
     def __init__(self, strength: Strength, description: str) -> None:
@@ -95,12 +103,16 @@ class ChangedValue:
     """A live value that is not the expected one.
 
     Attributes:
-        is_reported: Whether an open finding reports it.
         is_critical: Rates it. This is called only if the decision depends on it.
+        is_reported: Whether an open finding reports it.
     """
 
+    is_critical: Callable[[], bool]
     is_reported: bool = False
-    is_critical: Callable[[], bool] = lambda: False
+
+
+EXPECTED_VALUE: Final = ChangedValue(is_critical=lambda: False)
+"""A value that has changed back to the expected one. There is no difference to rate, and nothing to adopt."""
 
 
 def find_origin(change: ChangedValue, evidence: DeployEvidence) -> Origin:
@@ -114,6 +126,8 @@ def find_origin(change: ChangedValue, evidence: DeployEvidence) -> Origin:
         return Origin(OriginKind.EDIT, f"{reason}, but that does not explain an open finding.")
     if change.is_critical():
         return Origin(OriginKind.EDIT, f"{reason}, but that does not explain a critical value.")
+    if evidence is DeployEvidence.FIRST_READ:
+        return Origin(OriginKind.DEPLOY, f"{reason}.")
     if evidence.strength is Strength.ASSUMPTION:
         return Origin(OriginKind.DEPLOY, f"{reason}, and the value is not critical.")
     return Origin(OriginKind.UNKNOWN, f"{reason}.")
@@ -141,6 +155,8 @@ class OriginFinder:
         """Return the origin of one value. If it has several `differences`, the most severe one counts."""
 
         def is_critical() -> bool:
+            if evidence is DeployEvidence.FIRST_READ:
+                return any(self._rater.is_critical_at_first_read(result, item) for item in differences)
             return any(self._rater.is_critical(result, item) for item in differences)
 
         origin = find_origin(ChangedValue(is_reported=is_reported, is_critical=is_critical), evidence)

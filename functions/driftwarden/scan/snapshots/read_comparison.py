@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-
-import botocore
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
@@ -25,7 +24,7 @@ from driftwarden.scan.snapshots.storage.document import (
     ForeignPolicySnapshot,
     UnresolvedSnapshot,
 )
-from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison
+from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison, is_filled_in
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -66,7 +65,12 @@ class ReadComparison:
             result,
             expected.encoder,
             scanner.context,
-            has_other_botocore=expected.snapshot.botocore_version != botocore.__version__,
+            is_adopted=self._is_filled_in,
+        )
+
+    def _is_filled_in(self, changes: Sequence[Difference]) -> bool:
+        return is_filled_in(
+            changes, self._result, self._origins, self._findings.list_open_paths(self._result)
         )
 
     def needs_rescan(self) -> bool:

@@ -19,8 +19,9 @@ ORIGINS = {
     "OWNER_DEPLOYED NO_OTHER_WRITER DETACHED_FOR_DELETION": (DEPLOY, EDIT, EDIT),
     "EXPECTED_IS_PENDING": (DEPLOY, DEPLOY, DEPLOY),
     "DEPLOY_RUNNING PENDING_APPLIED STILL_CREATING": (DEPLOY, EDIT, EDIT),
+    "FIRST_READ NEWLY_READ RESOURCE_REPLACED FILLED_IN_BY_AWS": (DEPLOY, EDIT, EDIT),
     "FAILED_DEPLOY": (UNKNOWN, EDIT, EDIT),
-    "CHANGED_LATER NONE": (EDIT, EDIT, EDIT),
+    "CHANGED_LATER READ_LATE NONE": (EDIT, EDIT, EDIT),
 }
 """For an ordinary value, that of an open finding, and a critical one."""
 BLOCK = "PublicAccessBlockConfiguration"
@@ -35,7 +36,11 @@ both_sources = pytest.mark.parametrize("source", SOURCES)
 @pytest.mark.parametrize("evidence", DeployEvidence)
 def test_only_proof_explains_an_open_finding_or_a_critical_value(evidence: DeployEvidence) -> None:
     (expected,) = (kinds for names, kinds in ORIGINS.items() if evidence.name in names.split())
-    changes = (ChangedValue(), ChangedValue(is_reported=True), ChangedValue(is_critical=lambda: True))
+    changes = (
+        ChangedValue(is_critical=lambda: False),
+        ChangedValue(is_critical=lambda: False, is_reported=True),
+        ChangedValue(is_critical=lambda: True),
+    )
     origins = [find_origin(change, evidence) for change in changes]
     assert tuple(origin.kind for origin in origins) == expected
     assert all(origin.reason.startswith(evidence.description) for origin in origins)

@@ -118,6 +118,16 @@ class Shop:
         elif evidence == "another stack's deploy":
             self._account.deploy("Team", Jobs=build_queue("jobs"))
 
+    def override(self, *entries: str) -> None:
+        """Write a `[[severity]]` entry with these keys for each argument."""
+        text = "".join(f'[[severity]]\npath = "*"\nreason = "our policy"\n{keys}\n' for keys in entries)
+        self._account.objects["ignore.toml"] = text.encode()
+
+    def run_drift(self) -> int:
+        return invoke_cli_without_capsys(
+            "drift", "Shop", "--source", "cloudformation", "--control-bucket", "control"
+        ).status
+
     def change(self) -> None:
         self._set(self._value.path, self._value.changed)
 
@@ -163,6 +173,47 @@ def test_change_before_the_next_scan(monkeypatch: pytest.MonkeyPatch, evidence: 
         assert (shop.scan(), shop.scan(), shop.is_drifted) == ([], [], False)
     else:
         check_alert(shop, name)
+
+
+CRITICAL, LOW = 'level = "critical"', 'level = "low"'
+
+
+@pytest.mark.parametrize("name", ["omitted", "hidden"])
+@pytest.mark.parametrize("evidence", ["deploy", "failed deploy"])
+def test_value_that_the_rule_file_makes_critical_alerts(
+    monkeypatch: pytest.MonkeyPatch, evidence: str, name: str
+) -> None:
+    shop = Shop(monkeypatch, VALUES[name])
+    shop.override(CRITICAL)
+    shop.run(evidence)
+    shop.change()
+    assert shop.run_drift() == 1
+    assert (shop.scan(), shop.scan(), shop.is_drifted) == (["critical"], [], True)
+
+
+@pytest.mark.parametrize(
+    ("name", "entries", "is_adopted"),
+    [
+        ("omitted, critical", [LOW], False),
+        ("omitted", [CRITICAL, LOW], False),
+        ("omitted", [f"{CRITICAL}\nvalue = 90"], False),
+        ("omitted", [f"{CRITICAL}\nvalue = 91"], True),
+        ("omitted", ['level = "high"'], True),
+        ("omitted", [f'{CRITICAL}\nstack = "Team"'], True),
+        ("omitted", [f'{CRITICAL}\nrule = "P-SG-ADMIN"'], True),
+        ("omitted", [f"{CRITICAL}\nexpires = 2020-01-01"], True),
+        ("hidden", [f'{CRITICAL}\nvalue = "*quince9*"'], True),  # Otherwise a rule could guess a secret.
+    ],
+)
+def test_any_matching_critical_entry_prevents_adoption(
+    monkeypatch: pytest.MonkeyPatch, name: str, entries: list[str], is_adopted: bool
+) -> None:
+    shop = Shop(monkeypatch, VALUES[name])
+    shop.override(*entries)
+    shop.run("deploy")
+    shop.change()
+    shop.scan()
+    assert shop.is_drifted is not is_adopted
 
 
 @pytest.mark.parametrize("name", VALUES)

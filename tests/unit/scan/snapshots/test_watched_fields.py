@@ -206,12 +206,11 @@ def test_field_that_botocore_lacks_is_not_taken_as_removed(monkeypatch: pytest.M
     assert scan(api, {}) == []
 
 
-@pytest.mark.parametrize("edit", [{"New": 2}, {"New": 1, "Later": 1}])
-def test_only_another_botocore_explains_a_new_key(monkeypatch: pytest.MonkeyPatch, edit: Any) -> None:
+def test_another_botocore_ends_no_finding(monkeypatch: pytest.MonkeyPatch) -> None:
     function = watch("cloudformation", "Lambda::Function", {"RuntimeConfig": {"RuntimeAlias": "a"}})
+    assert scan(function, {"RuntimeConfig": {"RuntimeAlias": "a", "New": 1}}) == ["RuntimeConfig"]
     monkeypatch.setattr("botocore.__version__", "9.0.0")
-    assert scan(function, {"RuntimeConfig": {"RuntimeAlias": "a", "New": 1}}) == function.scan() == []
-    assert scan(function, {"RuntimeConfig": {"RuntimeAlias": "a", **edit}}) == ["RuntimeConfig"]
+    assert function.scan() == function.scan() == ["RuntimeConfig"]
 
 
 @pytest.mark.parametrize(("kind", "paths"), [("S3Vectors::Index", [MARKER]), ("SageMaker::ModelCard", [])])

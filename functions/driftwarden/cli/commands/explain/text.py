@@ -27,6 +27,7 @@ from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.reports.text import format_finding, format_report
 from driftwarden.scan.decisions import ORIGIN_SOURCE
 from driftwarden.scan.explanation import Explanation
+from driftwarden.scan.snapshots.origin import DeployEvidence
 from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
@@ -107,8 +108,10 @@ def _format_whole_resource(
 
 
 def _list_origins(details: ResourceDetails) -> list[Explanation]:
-    """List why a deploy explains a changed value, or does not."""
-    return [row for row in details.decisions if row.source == ORIGIN_SOURCE]
+    """List why a deploy explains a changed value, or does not. The values of a first scan are too many."""
+    origins = [row for row in details.decisions if row.source == ORIGIN_SOURCE]
+    first_read = DeployEvidence.FIRST_READ.description
+    return [row for row in origins if row.verdict is Verdict.DIFFERS or not row.rule.startswith(first_read)]
 
 
 def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iterator[StyledLine]:

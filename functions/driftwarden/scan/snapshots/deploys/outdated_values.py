@@ -15,7 +15,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, Kind, RedactedResource, StackReport, counts_as_drift
 from driftwarden.core.model import ABSENT, Outcome, StackState
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, find_origin
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 from driftwarden.scan.snapshots.values.correct_values import (
     NONE_CORRECT,
@@ -32,7 +32,7 @@ _REASON: Final = "a deploy is running, and the last scan before it found this va
 
 
 def mark_outdated_values(
-    result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState
+    result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState, origins: OriginFinder
 ) -> ResourceScanResult:
     """Return the result with its `outdated_paths`, given the snapshot of the last scan outside a deploy."""
     paths = []
@@ -40,7 +40,7 @@ def mark_outdated_values(
         if item.suppression:
             continue
         evidence = find_earlier_value(item, result, stored, state)
-        if find_origin(ChangedValue(), evidence).is_deploy:
+        if origins.find(result, [item], evidence).is_deploy:
             paths.append(item.path)
     return replace(result, resource=replace(result.resource, outdated_paths=tuple(paths)))
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, NamedTuple
 
 from driftwarden.compare import ComparisonContext, compare
@@ -21,7 +21,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
 from driftwarden.scan.snapshots.values.template_change import TemplateChange
-from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison
+from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison, is_filled_in
 from driftwarden.scan.snapshots.values.undeclared_values import is_declared, is_outside_capture
 from driftwarden.secrets import MASK
 
@@ -129,9 +129,11 @@ class UnexplainedValueFinder:
             earlier = replace_value(earlier, path, self._get_earlier_value(path))
         record = replace(self._record, cdkd_capture=None, schema_date=self.old.schema_date)
         result = replace(self.result, live=self._values_after_deploy)
-        return list(
-            UndeclaredComparison(earlier or {}, record, result, self.encoder, self.context).iter_changes()
+        is_adopted = partial(is_filled_in, result=result, origins=self.origins, open_paths=self.open_paths)
+        comparison = UndeclaredComparison(
+            earlier or {}, record, result, self.encoder, self.context, is_adopted=is_adopted
         )
+        return list(comparison.iter_changes())
 
     @cached_property
     def _values_after_deploy(self) -> dict[str, Any]:

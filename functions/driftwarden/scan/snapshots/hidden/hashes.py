@@ -76,11 +76,10 @@ class HashChecker:
         """Return whether an upgrade of Driftwarden or a deploy explains why the hash differs."""
         path = value.change.path
         had_drifted = old.expected != old.last_seen
-        if old.read_format != self._sum_read_formats(path) and not had_drifted:
-            return True
-
         evidence = DeployEvidence.NONE
-        if old.follows_update:
+        if old.read_format != self._sum_read_formats(path) and not had_drifted:
+            evidence = DeployEvidence.NEWLY_READ
+        elif old.follows_update:
             evidence = DeployEvidence.RESOURCE_UPDATED
         is_reported = self._matches(old.last_seen, value) or overlaps(path, self.open_finding_paths)
         return self.origins.find(result, [value.change], evidence, is_reported=is_reported).is_deploy

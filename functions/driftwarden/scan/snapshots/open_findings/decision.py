@@ -40,7 +40,7 @@ from driftwarden.scan.snapshots.open_findings.live_values import (
     is_restored,
 )
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding, scan_without
-from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, find_origin
+from driftwarden.scan.snapshots.origin import EXPECTED_VALUE, ChangedValue, DeployEvidence, find_origin
 
 _UNDONE: Final = FindingEnd(FindingState.RESOLVED, "the edit was undone")
 
@@ -137,7 +137,7 @@ class FindingDecider:
         seen = finding.evidence.observation or Observation()
         live_hash = hash_live_value(self.hasher, result.record, live.path, live.value)
         is_undone = live.value is ABSENT or is_restored(seen, live, live_hash)
-        change = ChangedValue()
+        change = EXPECTED_VALUE
         if not is_undone:
             difference = Difference(path=live.path, live=live.value)
             change = ChangedValue(is_critical=partial(self.rater.is_critical, result, difference))
@@ -255,6 +255,6 @@ def describe_end(case: UnreportedFinding, suppressions: Sequence[Suppression]) -
         return _NOT_DRIFT
 
     evidence = find_deploy_evidence(case.before, case.now, case.live, is_hidden=False)
-    if find_origin(ChangedValue(), evidence).is_deploy:
+    if find_origin(EXPECTED_VALUE, evidence).is_deploy:
         return FindingEnd(FindingState.OVERWRITTEN)
     return FindingEnd(FindingState.RESOLVED)

@@ -200,7 +200,6 @@ class ResourceSnapshot(LenientModel):
         adopted: The values that are no finding while they stay the same.
         unread_names: The new properties and child collections that no scan could read yet.
         unread_since: When a scan first failed to read one of them.
-        botocore_version: The version that last read a watched field whose value is an object.
     """
 
     first_read_at: Annotated[str, Field(pattern=r"^\d{4}-[\d:TZ-]+$")]
@@ -217,7 +216,6 @@ class ResourceSnapshot(LenientModel):
     adopted: tuple[AdoptedValue, ...] = ()
     unread_names: tuple[str, ...] = ()
     unread_since: Timestamp | None = None
-    botocore_version: str = ""
 
 
 class StackSnapshot(VersionedModel):

@@ -4,13 +4,14 @@ The snapshot has hashes in place of secrets. A mask in it matches any value, and
 real one.
 
 Harmless changes, such as a default that AWS filled in, are first merged into it. What still differs is an
-edit.
+edit. Where it is only an assumption that AWS filled in a value, `find_origin` decides.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from datetime import date
 from typing import Any
 
 from driftwarden.compare import ComparisonContext
@@ -25,6 +26,7 @@ from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.watched import WatchedValues
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.values.undeclared_merge import UndeclaredMerger
 from driftwarden.scan.snapshots.values.undeclared_values import (
     get_template_values,
@@ -43,7 +45,7 @@ class UndeclaredComparison:
         result: The comparison of `record` with its template and with cdkd's capture.
         encoder: Replaces secrets with hashes, and restores those that match a live value.
         context: The resource's stack.
-        has_other_botocore: Another version read the watched fields, so a new key in one is no edit.
+        is_adopted: Decides about the differences of one value that AWS may have filled in.
     """
 
     def __init__(
@@ -54,26 +56,53 @@ class UndeclaredComparison:
         encoder: ValueEncoder,
         context: ComparisonContext,
         *,
-        has_other_botocore: bool = False,
+        is_adopted: Callable[[Sequence[Difference]], bool],
     ) -> None:
         self._undeclared_values = undeclared_values
         self._record = record
         self._result = result
         self._encoder = encoder
         self._context = context
-        self._has_other_botocore = has_other_botocore
         self._stored = {
             name: value
             for name, value in undeclared_values.items()
             if name not in (record.cdkd_capture or ())
         }
         self._current = read_undeclared_values(result, record)
-        root = get_root_context(record.resource_type)
-        merger = UndeclaredMerger(record, result.live or {}, encoder, context)
-        self._expected = merger.merge(root, self._stored, self._current, get_template_values(result, record))
+        self._expected = self._merge(makes_assumptions=False)
         self._watched_names: set[str] = set()
         if result.watched:
             self._merge_watched(result.watched)
+        self._rejected: list[Difference] = []
+        if self._expected != self._current:
+            self._merge_assumed(is_adopted)
+
+    def _merge(self, *, makes_assumptions: bool) -> Any:
+        record = self._record
+        merger = UndeclaredMerger(
+            record, self._result.live or {}, self._encoder, self._context, makes_assumptions
+        )
+        root = get_root_context(record.resource_type)
+        return merger.merge(root, self._stored, self._current, get_template_values(self._result, record))
+
+    def _merge_assumed(self, is_adopted: Callable[[Sequence[Difference]], bool]) -> None:
+        """Expect the values that AWS may have filled in, or else keep their differences in `_rejected`."""
+        assumed = self._merge(makes_assumptions=True)
+        # The usual comparison passes over a field that is newer than the record's schemas.
+        record = replace(self._record, schema_date=date.max)
+        for path in list(iter_differing_paths(self._expected, assumed, ())):
+            if path[0] in self._watched_names:
+                continue
+            changes = list(self._compare([path], record))
+            if not changes:
+                item = Difference(
+                    path=path, expected=get_value(self._expected, path), live=get_value(assumed, path)
+                )
+                changes = [self._encoder.encode_difference(item)]
+            if is_adopted(changes):
+                self._expected = replace_value(self._expected, path, get_value(assumed, path))
+            else:
+                self._rejected += changes
 
     def _merge_watched(self, watched: WatchedValues) -> None:
         """Decide about the watched fields by their declarations, since the schema lacks them."""
@@ -83,7 +112,7 @@ class UndeclaredComparison:
         )
         for name in self._watched_names:
             stored = self._encoder.restore(self._stored.get(name, ABSENT), self._current.get(name, ABSENT))
-            merged = watched.merge(name, stored, has_other_botocore=self._has_other_botocore)
+            merged = watched.merge(name, stored)
             self._expected = replace_value(self._expected, (name,), merged)
 
     def iter_changes(self) -> Iterator[Difference]:
@@ -94,10 +123,14 @@ class UndeclaredComparison:
         # `find_hidden_changes` follows a value that became unknown, as when its S3 object expired.
         paths = [path for path in differing if get_value(self._current, path) is not UNKNOWN]
         paths = [path for path in paths if path[0] not in self._watched_names]
-        if not paths:
-            return
+        yield from self._rejected
+        if paths:
+            rejected_paths = [item.path for item in self._rejected]
+            changes = self._compare(paths, self._record)
+            yield from (item for item in changes if not overlaps(item.path, rejected_paths))
 
-        # Let the usual comparison judge these paths, so that a mere change of format is not reported.
+    def _compare(self, paths: Sequence[Path], record: ResourceState) -> Iterator[Difference]:
+        """Let the usual comparison judge these paths, so that a mere change of format is not reported."""
         live = {**self._current, **(self._result.live or {})}
         expected = live
         for path in paths:
@@ -105,7 +138,7 @@ class UndeclaredComparison:
         # The comparison guesses whether a property without an expected value is a default. We know that it
         # was unset, and None tells it so.
         expected = dict.fromkeys(live) | expected
-        record = replace(self._record, cdkd_capture=expected)
+        record = replace(record, cdkd_capture=expected)
         for item in find_differences(record, expected, live, self._context):
             if overlaps(item.path, paths):
                 before = item.expected
@@ -163,6 +196,20 @@ class UndeclaredComparison:
         if is_read and self._encoder.restore(stored, current) == current:
             return replace_value(values, path, MASK)
         return replace_value(values, path, stored)
+
+
+def is_filled_in(
+    changes: Sequence[Difference],
+    result: ResourceScanResult,
+    origins: OriginFinder,
+    open_paths: Sequence[Path],
+) -> bool:
+    """Return the decision of `find_origin` about a value that AWS may have filled in."""
+    # A finding about a list, or about one of its elements, can be about another field than the new one.
+    is_reported = any(
+        item.path in open_paths and not isinstance(item.live, list | Mapping) for item in changes
+    )
+    return origins.find(result, changes, DeployEvidence.FILLED_IN_BY_AWS, is_reported=is_reported).is_deploy
 
 
 def _iter_unchanged(path: Path, stored: Any, live: Any) -> Iterator[Path]:

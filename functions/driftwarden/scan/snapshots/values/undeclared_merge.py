@@ -40,12 +40,19 @@ class _Element(NamedTuple):
 
 @dataclass(frozen=True)
 class UndeclaredMerger:
-    """Merges the values of one resource. Some defaults depend on its other `live_properties`."""
+    """Merges the values of one resource.
+
+    Attributes:
+        live_properties: Some defaults depend on them.
+        makes_assumptions: Whether to merge a field that is new in AWS, or whose value the service chooses.
+            A person can have set it just as well.
+    """
 
     record: ResourceState
     live_properties: Properties
     encoder: ValueEncoder
     context: ComparisonContext
+    makes_assumptions: bool = False
 
     def merge(self, prop: PropertyContext, stored: Any, live: Any, declared: Any) -> Any:
         """Return the value to expect: `live` to adopt a change, or `stored` to report it.
@@ -102,18 +109,23 @@ class UndeclaredMerger:
             is_generated_id = name == "Id" and not parent.is_named_property
             return is_generated_id or (prop.create_only and is_deeply_empty(stored))
 
-        # The field has appeared. That is no edit if it is immutable, empty, new in AWS, or a default.
-        if prop.create_only or is_deeply_empty(live) or is_new_field(parent, name, self.record.schema_date):
+        # The field has appeared. That is no edit if it is immutable, empty or a default.
+        if prop.create_only or is_deeply_empty(live):
+            return True
+        default = prop.get_initial_value(fields, self.live_properties)
+        # An UNKNOWN default means that the service chooses the value.
+        if self.makes_assumptions and (
+            default is UNKNOWN or is_new_field(parent, name, self.record.schema_date)
+        ):
             return True
 
-        default = prop.get_initial_value(fields, self.live_properties)
         is_object = default is ABSENT and isinstance(live, Mapping) and prop.shape.properties
         if is_object and all(self._is_set_by_aws(prop, key, ABSENT, live) for key in live):
             return True
         # Some defaults apply only once a person sets their object, as with `EventBridgeEnabled`, so they
-        # explain nothing. An UNKNOWN default means that the service chooses the value.
+        # explain nothing.
         is_default = default == live and prop.has_applicable_default
-        return is_default or default is UNKNOWN or live == prop.spec.reset_value
+        return is_default or live == prop.spec.reset_value
 
     def _merge_list(self, prop: PropertyContext, stored: Any, live: Any, declared: list[Any]) -> Any:
         """Merge a declared list of objects. ABSENT stands for one that equals the template."""

@@ -45,10 +45,20 @@ def follow_deploy(
 
     def is_watched(path: Path) -> bool:
         is_stored = get_element(record.resource_type, new.undeclared_values, path) is not ABSENT
-        return is_stored or hash_value(path) in {*unresolved, *snapshot.foreign_policies}
+        is_adopted = any(entry.path == path for entry in snapshot.adopted)
+        return is_stored or is_adopted or hash_value(path) in {*unresolved, *snapshot.foreign_policies}
 
     origins = tuple(entry for entry in snapshot.origins if is_watched(entry.path))
     return snapshot.model_copy(update={"unresolved": unresolved, "origins": origins})
+
+
+def follow_replacement(new: ResourceSnapshot, replaced: ResourceSnapshot) -> ResourceSnapshot:
+    """Give a resource the hidden values of the one that it replaces, as if a deploy had updated that."""
+    unresolved = {}
+    for key, entry in replaced.unresolved.items():
+        marks = {"last_seen": entry.expected, "is_unverified": True, "follows_update": True}
+        unresolved[key] = entry.model_copy(update=marks)
+    return new.model_copy(update={"unresolved": unresolved})
 
 
 def record_origins(

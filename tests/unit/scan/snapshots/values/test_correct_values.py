@@ -147,7 +147,11 @@ class TestRunningDeploys:
             Difference(path=(TIMEOUT,))
         )
         assert (
-            bool(mark_outdated_values(scan.result, stored, scan.scanner.state).resource.outdated_paths)
+            bool(
+                mark_outdated_values(
+                    scan.result, stored, scan.scanner.state, scan.origins
+                ).resource.outdated_paths
+            )
             is is_outdated
         )
 
@@ -155,7 +159,9 @@ class TestRunningDeploys:
         scan = Scan({TIMEOUT: REFERENCE}, {TIMEOUT: 45}).report(
             Difference(path=(TIMEOUT,), suppression=BY_RULE)
         )
-        assert not mark_outdated_values(scan.result, self.BEFORE, scan.scanner.state).resource.outdated_paths
+        assert not mark_outdated_values(
+            scan.result, self.BEFORE, scan.scanner.state, scan.origins
+        ).resource.outdated_paths
 
     @pytest.mark.parametrize(
         ("others", "fields", "outcome"),

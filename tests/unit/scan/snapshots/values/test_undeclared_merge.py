@@ -116,12 +116,14 @@ def test_change_is_adopted_only_if_no_person_made_it_or_the_template_judges_it(
     kind: str, declared: Any, stored: Any, live: Any, *, is_adopted: bool
 ) -> None:
     scan = Scan(build_record(declared, kind), {})
-    merger = UndeclaredMerger(scan.record, live, scan.encoder, scan.scanner.context)
+    merger = UndeclaredMerger(scan.record, live, scan.encoder, scan.scanner.context, makes_assumptions=True)
     assert merger.merge(get_root_context(kind), stored, live, declared) == (live if is_adopted else stored)
 
 
 def compare(scan: Scan, stored: Any) -> UndeclaredComparison:
-    return UndeclaredComparison(stored, scan.record, scan.result, scan.encoder, scan.scanner.context)
+    return UndeclaredComparison(
+        stored, scan.record, scan.result, scan.encoder, scan.scanner.context, is_adopted=lambda _: True
+    )
 
 
 @pytest.mark.parametrize(

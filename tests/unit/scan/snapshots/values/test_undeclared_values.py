@@ -376,21 +376,22 @@ class TestAcceptances:
 
 
 class TestDecisions:
-    EXPIRY = f"{RULES}[0].ExpirationInDays"
-
     @both_sources
     def test_field_added_to_a_list_element_is_drift(self, source: str) -> None:
         bucket = watch(source, "S3::Bucket", lifecycle(TIDY))
         assert bucket.explain() == {"LifecycleConfiguration": "equal"}
         assert bucket.explain(lifecycle(TIDY | {"ExpirationInDays": 1})) == {RULES: "drift"}
 
-    def test_undeclared_field_is_unchecked_until_an_earlier_scan_stored_it(self) -> None:
+    def test_list_with_an_undeclared_field_is_adopted_by_the_first_scan(self) -> None:
         record = make_record("S3::Bucket", lifecycle(TIDY))
         bucket = WatchedResource("cloudformation", record, lifecycle(TIDY | {"ExpirationInDays": 1}))
-        assert bucket.explain()[self.EXPIRY] == "not checked"
-        assert set(bucket.explain().values()) <= {"equal", "explained"}
+        assert "not checked" not in bucket.explain().values()
+        assert bucket.snapshot
+        assert [(".".join(map(str, item.path)), item.is_adopted) for item in bucket.snapshot.origins] == [
+            (RULES, True)
+        ]
 
-    def test_field_that_the_snapshot_does_not_hold_stays_unchecked(self) -> None:
+    def test_first_value_and_new_field_are_adopted(self) -> None:
         queue = watch("cloudformation", "SQS::Queue", {"DelaySeconds": 5}, {"DelaySeconds": 5, "Old": 1})
         decisions = queue.explain({"DelaySeconds": 5, "Old": 1, "New": 2})
-        assert decisions == {"DelaySeconds": "equal", "Old": "equal", "New": "not checked"}
+        assert decisions == {"DelaySeconds": "equal", "Old": "adopted", "New": "adopted"}

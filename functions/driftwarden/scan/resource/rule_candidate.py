@@ -1,0 +1,82 @@
+"""Matches an entry of the rule file with a difference, in the form in which a report prints it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+from driftwarden.compare.rules.elements import get_property, has_ordered_elements
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.paths import matches_path
+from driftwarden.core.model import ABSENT, Path, Severity
+from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.rules.ignore_rules import FileRule, SeverityRule
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.secrets.output.findings import strip_fingerprints
+
+
+@dataclass(frozen=True)
+class RuleCandidate:
+    """A difference that rules and acceptances are matched against."""
+
+    result: ResourceScanResult
+    difference: Difference
+
+    @cached_property
+    def finding(self) -> Finding:
+        return self.result.redact(self.difference)
+
+    @cached_property
+    def live(self) -> Any:
+        return strip_fingerprints(self.finding.live)
+
+    @cached_property
+    def _ordered_list(self) -> Finding | None:
+        """The whole list, if the finding is an element of an ordered one, such as a function's layers."""
+        whole = self.difference.parent
+        if whole and has_ordered_elements(get_property(self.result.record.resource_type, whole.path)):
+            return self.result.redact(whole)
+        return None
+
+    @cached_property
+    def _paths(self) -> list[Path]:
+        """The finding's path. A rule can also name an element of an ordered list by its text or position."""
+        paths: list[Path] = [self.difference.printed_path]
+        whole = self._ordered_list
+        if whole is None:
+            return paths
+        if self.live is ABSENT:
+            return [*paths, (*whole.path, str(strip_fingerprints(self.finding.expected)))]
+        paths.append((*whole.path, str(self.live)))
+        elements = strip_fingerprints(whole.live)
+        if isinstance(elements, list) and elements.count(self.live) == 1:
+            paths.append((*whole.path, elements.index(self.live)))
+        return paths
+
+    def is_addressed(self, rule: FileRule) -> bool:
+        """Return whether the rule is for this resource and path, whatever the value."""
+        is_same_path = any(matches_path(rule.path, path) for path in self._paths)
+        return is_same_path and rule.matches_resource(self.result.record)
+
+    def is_covered(self, rule: FileRule) -> bool:
+        """Return whether the rule matches the resource, the path and the live value."""
+        if not self.is_addressed(rule):
+            return False
+        if not rule.conditions or rule.matches_live(self.live):
+            return True
+        whole = self._ordered_list
+        if whole is None or not matches_path(rule.path, whole.path):
+            return False
+        return rule.matches_live(strip_fingerprints(whole.live))
+
+    def is_overridden(self, rule: SeverityRule, built_in: Severity) -> bool:
+        """Return whether a severity override matches. It can be restricted to one built-in rule."""
+        return rule.rule in ("", built_in.rule) and self.is_covered(rule)
+
+    def is_addressed_in_part(self, rule: FileRule) -> bool:
+        """Return whether the rule's path leads into the finding's value."""
+        path = remove_target(self.difference.printed_path)
+        leads_inside = 0 < len(path) < len(rule.path) and matches_path(rule.path[: len(path)], path)
+        return leads_inside and rule.matches_resource(self.result.record)

@@ -1,0 +1,127 @@
+"""Keeps critical values out of the snapshot when a scan has no comparable earlier read.
+
+That happens for a new or replaced resource, and after an upgrade that reads more, or in another format. For
+example, the first scan of a secret finds that a function in a foreign account rotates it. The snapshot then
+expects no rotation, so the comparison that follows reports it. A harmless function would be adopted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.elements import get_element
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
+from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.resources.spec.watched import CREATION_MARKER
+from driftwarden.scan.resource.hashing import ValueEncoder, to_display_value
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
+from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison
+from driftwarden.secrets import MASK
+
+
+@dataclass(frozen=True, kw_only=True)
+class AdoptionFilter:
+    """Works on one read. Each method returns the `deployment` without the values that must not be adopted.
+
+    Attributes:
+        open_paths: The paths of the resource's open findings.
+    """
+
+    result: ResourceScanResult
+    encoder: ValueEncoder
+    context: ComparisonContext
+    origins: OriginFinder
+    open_paths: Sequence[Path]
+
+    def filter_first_read(self, deployment: DeploymentSnapshot, replaced: Properties) -> DeploymentSnapshot:
+        """Decide about a new resource's values. `replaced` has those of the resource that it replaces."""
+        for item in self._compare_with(_drop_leaves(deployment.undeclared_values or {})):
+            path = _find_stored_path(deployment, item.path)
+            earlier = get_value(replaced, path)
+            if earlier in (ABSENT, MASK):
+                deployment = self._filter(deployment, item, DeployEvidence.FIRST_READ, ABSENT)
+            elif earlier == get_value(deployment.undeclared_values, path):
+                deployment = self._filter(deployment, item, DeployEvidence.CORRECT_BEFORE, earlier)
+            else:
+                change = _replace_expected(
+                    item, get_element(self.encoder.record.resource_type, replaced, item.path)
+                )
+                deployment = self._filter(deployment, change, DeployEvidence.RESOURCE_REPLACED, earlier)
+        return deployment
+
+    def filter_new_formats(self, deployment: DeploymentSnapshot, stored: Properties) -> DeploymentSnapshot:
+        """Decide about the values that an upgrade has stored again, in place of those in `stored`."""
+        for item in self._compare_with(stored):
+            path = _find_stored_path(deployment, item.path)
+            earlier = get_value(stored, path)
+            if earlier != get_value(deployment.undeclared_values, path):
+                deployment = self._filter(deployment, item, DeployEvidence.NEWLY_READ, earlier)
+        return deployment
+
+    def filter_watched(
+        self, deployment: DeploymentSnapshot, stored: DeploymentSnapshot | None
+    ) -> DeploymentSnapshot:
+        """Decide about the watched fields that the `stored` deployment lacks."""
+        watched = self.result.watched
+        if watched is None:
+            return deployment
+        evidence = DeployEvidence.FIRST_READ
+        known = {CREATION_MARKER}
+        if stored:
+            evidence = DeployEvidence.NEWLY_READ
+            known.update(stored.undeclared_values or {})
+
+        for name, value in watched.values.items():
+            if name in known or value is UNKNOWN:
+                continue
+            empty = watched.fields[name].empty
+            # The comparison skips a field that the snapshot lacks, so None stands for one without a value.
+            unedited = None if empty is ABSENT else empty
+            if watched.merge(name, unedited) == value:
+                continue
+            item = Difference(path=(name,), expected=empty, live=value)
+            deployment = self._filter(deployment, item, evidence, unedited)
+        return deployment
+
+    def _compare_with(self, stored: Properties) -> Iterable[Difference]:
+        """Return what a scan would report if the snapshot had these values, and nothing was adopted."""
+        comparison = UndeclaredComparison(
+            stored, self.encoder.record, self.result, self.encoder, self.context, is_adopted=lambda _: False
+        )
+        return comparison.iter_changes()
+
+    def _filter(
+        self, deployment: DeploymentSnapshot, item: Difference, evidence: DeployEvidence, earlier: Any
+    ) -> DeploymentSnapshot:
+        """Expect the `earlier` value if `find_origin` takes a difference for an edit."""
+        # A later step keeps the value of a finding out of the snapshot.
+        reported = [*self.open_paths, *(other.path for other in self.result.differences)]
+        if overlaps(item.path, reported) or self.origins.find(self.result, [item], evidence).is_deploy:
+            return deployment
+        values = replace_value(
+            deployment.undeclared_values, _find_stored_path(deployment, item.path), earlier
+        )
+        return deployment.model_copy(update={"undeclared_values": values})
+
+
+def _replace_expected(item: Difference, stored: Any) -> Difference:
+    unhashed = replace(item.unhashed or item, expected=to_display_value(stored))
+    return replace(item, expected=stored, unhashed=unhashed)
+
+
+def _find_stored_path(deployment: DeploymentSnapshot, path: Path) -> Path:
+    """Return the path of the outermost list around a value, or else its own. A list is stored as a whole."""
+    while len(path) > 1 and not isinstance(get_value(deployment.undeclared_values, path[:-1]), Mapping):
+        path = path[:-1]
+    return path
+
+
+def _drop_leaves(values: Properties) -> dict[str, Any]:
+    """Return only the nested objects, so that a comparison yields each of their fields."""
+    return {name: _drop_leaves(value) for name, value in values.items() if isinstance(value, Mapping)}
