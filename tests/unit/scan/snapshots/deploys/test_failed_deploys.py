@@ -173,6 +173,13 @@ class TestCdkd:
         (alert,) = stack.scan()
         assert [item["path"] for item in alert["findings"] if item["type"]] == [LOCATIONS["Ssh"][1]]
 
+    def test_value_that_the_rule_file_makes_critical_is_drift(self, stack: WatchedStack) -> None:
+        rule = '[[severity]]\npath = "VisibilityTimeout"\nlevel = "critical"\nreason = "our policy"\n'
+        stack.objects[stack.ignore_file] = rule.encode()
+        self.fail_update(stack, "Queue", "VisibilityTimeout")
+        stack.live["Queue"] = 90
+        assert list_drift(stack.scan()) == ["critical"]
+
     def test_open_finding_stays_drift(self, stack: WatchedStack) -> None:
         stack.live["Queue"] = 60
         stack.scan()

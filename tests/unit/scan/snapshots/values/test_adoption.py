@@ -149,13 +149,6 @@ class TestChangeOutsideDeploys:
         queue.scan({"Tier": "gold"})
         self.check(queue, "Tier", "AWS has introduced this field", is_critical)
 
-    def test_field_whose_value_aws_chooses(self, is_critical: bool) -> None:
-        database = create("RDS::DBInstance", {}, {})
-        database.critical_rules = [build_rule("PreferredBackupWindow")] * is_critical
-        assert database.scan() == []
-        database.scan({"PreferredBackupWindow": "03:00-04:00"})
-        self.check(database, "PreferredBackupWindow", "AWS has introduced this field", is_critical)
-
     @staticmethod
     def check(resource: WatchedResource, path: str, reason: str, is_critical: bool) -> None:
         assert resource.scan() == [path] * is_critical
@@ -170,3 +163,10 @@ def test_open_finding_is_not_adopted_as_a_new_field() -> None:
     queue.critical_rules = []
     assert queue.scan() == queue.scan() == ["Tier"]
     assert "does not explain an open finding" in list_reasons(queue)[0]
+
+
+def test_critical_field_whose_value_aws_can_choose_is_reported_if_it_appears() -> None:
+    database = create("RDS::DBInstance", {}, {})
+    database.scan()
+    assert database.scan({"PubliclyAccessible": True}) == database.scan() == ["PubliclyAccessible"]
+    assert "does not explain" in list_reasons(database)[0]
