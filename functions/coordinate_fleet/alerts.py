@@ -15,11 +15,11 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
-from driftwarden.fleet.discovery.alert_state import locate_alert_state, parse_stack_paths
+from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.notifications.causes import Hold, compute_id
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.holds import CAUSE_INTERVAL
-from driftwarden.reports.storage.keys import build_stack_path
+from driftwarden.reports.storage.keys import build_stack_path, parse_stack_paths
 from runtime.function import log_error, logger
 from runtime.inventory_cache import load_cached_inventory
 

@@ -5,22 +5,23 @@ Only the finding histories that may have something to send are loaded. Each stac
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
+from datetime import timedelta
+from typing import Final
 
 from coordinate_fleet.sender import FleetSender
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.storage.store import StoredRecord
-from driftwarden.fleet.discovery.alert_state import AlertState, parse_stack_paths
+from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.fleet.report.document import StackRow
-from driftwarden.notifications.causes import Update
 from driftwarden.notifications.claims import claim_record
-from driftwarden.notifications.reminders import find_due_reminders
-from driftwarden.notifications.situation import WEEK, Situation
 from driftwarden.notifications.updates import list_updates
-from driftwarden.reports.storage.keys import build_stack_path
+from driftwarden.reports.storage.keys import build_stack_path, parse_stack_paths
+
+_SHORT_LIFE: Final = timedelta(days=7)
 
 
 def send_run_alerts(
@@ -32,7 +33,7 @@ def send_run_alerts(
     *,
     is_manual: bool,
 ) -> None:
-    """Send all that is due in a fleet, including reminders and the alert about first scans.
+    """Send all that is due in a fleet, including the alert about first scans.
 
     Args:
         sender: Collects the errors.
@@ -45,9 +46,9 @@ def send_run_alerts(
     now = sender.situation.now
     sender.send_rule_changes(inventory.listed_at)
     claimed = claim_record(state, now, takes_over=True) or state
-    owners = {row.stack_id: sender.stacks.find_owner(row.stack_id, row.owner) for row in rows}
+    stacks = {row.stack_id for row in rows}
 
-    departed = {*previous, *(member.stack_id for member in inventory.destroyed)} - owners.keys()
+    departed = {*previous, *(member.stack_id for member in inventory.destroyed)} - stacks
     due = [
         *(row.stack_id for row in rows if row.alert_due),
         *sorted(departed),
@@ -56,22 +57,19 @@ def send_run_alerts(
     ]
     updates = list_updates(claimed.record, now, routes=sender.routes)
     updates += sender.stacks.load_updates(due)
-    reminded = _list_reminded_stacks(sender.situation, claimed.record, rows, owners, updates)
-    updates += sender.stacks.load_updates(reminded)
-    if not claimed.is_saved:
-        # Without the stored state, every run would repeat the reminders.
-        updates = [update for update in updates if update.change != "unchanged"]
+    if sender.situation.settings.every_scan:
+        updates += sender.stacks.load_updates(row.stack_id for row in rows if row.levels)
 
     destroyed = {row.stack_id for row in rows if row.destroyed_at}
     situation = replace(
         sender.situation,
         run_started=inventory.listed_at,
-        initial_stacks=parse_stack_paths(state.record.initial_stacks) & owners.keys(),
-        watched_stacks={stack for stack in owners.keys() - destroyed if not stack.ref.is_placeholder},
+        initial_stacks=parse_stack_paths(state.record.initial_stacks) & stacks,
+        watched_stacks={stack for stack in stacks - destroyed if not stack.ref.is_placeholder},
         short_lived=_find_short_lived(inventory, destroyed, now),
     )
     if is_manual:
-        situation = replace(situation, manual_stacks=owners.keys())
+        situation = replace(situation, manual_stacks=stacks)
     unscanned = {row.stack_id for row in rows if row.resources is None}
 
     def update_initial_stacks(after: AlertState, failed: Collection[StackId]) -> AlertState:
@@ -82,35 +80,12 @@ def send_run_alerts(
     sender.send(claimed, updates, situation, update_initial_stacks)
 
 
-def _list_reminded_stacks(
-    situation: Situation,
-    state: AlertState,
-    rows: Sequence[StackRow],
-    owners: Mapping[StackId, str],
-    updates: Sequence[Update],
-) -> list[StackId]:
-    """List the stacks that may be in a reminder now, such as those whose scans fail."""
-    if situation.settings.every_scan:
-        return [row.stack_id for row in rows if row.levels]
-
-    items = [
-        (update.owner, update.reminder_period, update.alert_record.at)
-        for update in updates
-        if update.reminder_period
-    ]
-    for row in rows:
-        for period, alerted_at in row.alerted_at.items():
-            items.append((owners[row.stack_id], period, alerted_at))
-    due = {owner for _, owner in find_due_reminders(items, state.sent, situation)}
-    return [row.stack_id for row in rows if row.alerted_at and owners[row.stack_id] in due]
-
-
 def _find_short_lived(inventory: StackInventory, destroyed: Collection[StackId], now: str) -> set[StackId]:
     """Return the deleted stacks that appeared less than a week ago."""
     deleted = [member for member in inventory.members if member.stack_id in destroyed]
     short_lived = set()
     for member in (*deleted, *inventory.destroyed):
-        if member.appeared_at and not has_elapsed(member.appeared_at, now, WEEK):
+        if member.appeared_at and not has_elapsed(member.appeared_at, now, _SHORT_LIFE):
             short_lived.add(member.stack_id)
     return short_lived
 

@@ -62,7 +62,6 @@ class FleetSender:
             fleet=inventory.fleet,
             routes=self.routes,
             settings=inventory.alert_settings,
-            interval_minutes=settings.scan_interval_minutes or 60,
         )
         has_topic = partial(
             has_owner_topic, context.clients, environment.alerts_topic_arn, context.owner_prefix
@@ -202,7 +201,7 @@ class StackUpdateLoader:
         self.conclusive: set[StackId] = set()
         self.incidents: dict[StackId, dict[str, Incident]] = {}
 
-    def find_owner(self, stack: StackId, owner: str) -> str:
+    def _find_owner(self, stack: StackId, owner: str) -> str:
         """Return whose topic gets the alerts of a stack with this stored owner; "" for the shared one."""
         owner = owner or self._owners_in_fleet.get(stack, "")
         known = self._owners_by_account[stack.account]
@@ -221,7 +220,7 @@ class StackUpdateLoader:
     def _load_stack(self, stack: StackId) -> list[Update]:
         try:
             history = self._context.load_history(stack).record
-            owner = self.find_owner(stack, history.owner)
+            owner = self._find_owner(stack, history.owner)
             updates = list_updates(history, self._now, owner, self._context.topics)
         except Exception as error:  # One stack's data must not stop the other stacks' alerts.
             self._add_error(log_error(error))

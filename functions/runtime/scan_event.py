@@ -26,7 +26,7 @@ class ScanEvent(ScannerSettings):
 
     Attributes:
         account: Together with `source`, it identifies a stack of a fleet. Empty for the function's own.
-        fleet: The stack's fleet, whose coordinator sends the alerts and reminders.
+        fleet: The stack's fleet, whose coordinator sends the alerts.
         allow_destroyed: If the state is gone, close the findings instead of failing. Set by `parse_event`.
         scheduled_time: Set by EventBridge Scheduler, and absent if a person starts the scan.
         services: Scan only the resources of these `eventSource` values, which a fleet's run found writes to.

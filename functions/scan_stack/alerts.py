@@ -4,24 +4,24 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SeverityLevel
-from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.model.facts import AccountRecord, Problem
+from driftwarden.findings.health.outage import track_outage
+from driftwarden.findings.model.facts import AccountRecord
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import locate_record
+from driftwarden.findings.storage.store import locate_account_record
 from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import has_due_updates, list_updates
-from driftwarden.reports.storage.keys import build_account_key, build_corrupt_prefix, build_stack_path
-from runtime.function import log_error, redactor
+from driftwarden.reports.storage.keys import build_stack_path
+from runtime.function import log_error
 from runtime.metrics import report_missing_subscriber
 from scan_stack.context import ScanContext
 from scan_stack.rules import RecordedRules, load_control_rules
@@ -71,12 +71,7 @@ def _deliver_directly(
     """Deliver the changes of the rule files, then the account's problem, and then the stack's alerts."""
     event = context.event
     history = scan.history
-    situation = Situation(
-        now=format_timestamp(datetime.now(UTC)),
-        is_run=event.is_full_listed_scan,
-        interval_minutes=event.scan_interval_minutes,
-        has_account_record=bool(event.role_arn and not event.fleet),
-    )
+    situation = Situation(now=format_timestamp(datetime.now(UTC)), is_run=event.is_full_listed_scan)
     if event.is_manual:
         situation = replace(situation, manual_stacks={history.record.stack_id})
 
@@ -96,13 +91,16 @@ def _deliver_directly(
     shared_outcomes: list[DeliveryOutcome[Any]] = [
         deliver_shared(file.stored, shared_run, sender) for file in rule_files if file.stored
     ]
-    account_outcome = _deliver_account(context, scan, situation, sender)
+    account = None
+    account_outcomes = []
+    if not event.fleet:
+        account_outcomes = _deliver_account(context, scan, situation.now, sender)
+        account = account_outcomes[-1].sender_record
     updates = list_updates(history.record, situation.now, history.record.owner, sender.topics)
-    outcome = deliver(history, updates, situation, replace(sender, page=scan.report.location))
+    outcome = deliver(history, updates, situation, replace(sender, page=scan.report.location), account)
 
-    if account_outcome:
-        shared_outcomes.append(account_outcome)
-        outcome.has_failed |= account_outcome.has_failed
+    shared_outcomes += account_outcomes
+    outcome.has_failed |= any(shared.has_failed for shared in account_outcomes)
     report_missing_subscriber([*shared_outcomes, outcome], context.environment.deployment)
     for file in rule_files:
         outcome.errors.extend(file.errors)
@@ -112,49 +110,21 @@ def _deliver_directly(
 
 
 def _deliver_account(
-    context: ScanContext, scan: StoredScan, situation: Situation, sender: SenderContext
-) -> DeliveryOutcome[AccountRecord] | None:
-    """Store and deliver one problem for all listed stacks whose role cannot be assumed."""
+    context: ScanContext, scan: StoredScan, now: str, sender: SenderContext
+) -> list[DeliveryOutcome[AccountRecord]]:
+    """Apply a listed stack's scan to the outage of its account, and return the outcome of each delivery."""
     role_arn = context.event.role_arn
-    if not role_arn or not situation.has_account_record:
-        return None
-    document = scan.report.document
-    account = context.stack.account
-
-    found = _list_role_problems(scan, account, situation.now)
-    # The role may work for one stack and not for another, for example in another region.
-    has_recovered = scan.had_failed and not document.error
-
-    def track(record: AccountRecord) -> AccountRecord:
-        return record.track_problems(found, lambda _: has_recovered, situation.now)
-
-    key = build_account_key(role_arn)
-    empty = locate_record(context.bucket, key, AccountRecord(), build_corrupt_prefix(context.stack))
-    stored, error = empty.store_facts(track)
-
-    account_situation = replace(situation, is_run=document.is_role_denied, settings=AlertSettings())
-    outcome = deliver_shared(stored, account_situation, replace(sender, name=account))
-    if error:
-        outcome.errors.append(log_error(error))
-    return outcome
-
-
-def _list_role_problems(scan: StoredScan, account: str, now: str) -> list[Problem]:
-    document = scan.report.document
-    if document.error is None or not document.is_role_denied:
-        return []
-    # The problem pages from its second run on, so a higher count is not needed.
-    failed_runs = 1
-    if scan.had_failed and not document.is_partial:
-        failed_runs = 2
-    problem = Problem(
-        key=account,
-        kind="account",
-        severity=SeverityLevel.HIGH,
-        summary="its stacks cannot be scanned",
-        message=redactor.sanitize_text(document.error.message),
-        is_lost_watch=True,
-        since=now,
-        runs=failed_runs,
+    track = partial(
+        track_outage, history=scan.history.record, document=scan.report.document, role_arn=role_arn
     )
-    return [problem]
+    stored, error = locate_account_record(context.bucket, context.stack, role_arn).store_facts(track)
+    if error:
+        return [DeliveryOutcome(sender_record=stored, errors=[log_error(error)])]
+
+    situation = Situation(now=now)
+    sender = replace(sender, name=context.stack.account)
+    first = deliver_shared(stored, situation, sender)
+    if first.errors or not first.sent:
+        return [first]
+    # Other scanners leave their news to the one that is sending, and the next scan may be hours away.
+    return [first, deliver_shared(first.sender_record, situation, sender)]

@@ -5,7 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
-from driftwarden.core.errors import StateBucketNotFound, StateNotFound
+from driftwarden.aws.errors import is_aws_unavailable
+from driftwarden.core.errors import (
+    AwsUnavailable,
+    RoleNotAssumed,
+    StateBucketNotFound,
+    StateNotFound,
+    summarize_error,
+)
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.findings.tracking.evidence import ScanInputs
@@ -43,6 +50,8 @@ def describe_failure(context: ScanContext, error: Exception) -> Comparison:
     is_listed_as_cdkd = context.stack.source is SourceKind.CDKD and not context.event.fleet
     if is_listed_as_cdkd and type(error) in (StateBucketNotFound, StateNotFound):
         error = type(error)(f'{error} If CloudFormation deploys this stack, set `source = "cloudformation"`.')
+    if is_aws_unavailable(error) and not isinstance(error, RoleNotAssumed):
+        error = AwsUnavailable(summarize_error(error))
     document = build_failure_report(
         context.stack.ref, error, scan=context.metadata, finished=datetime.now(UTC), redactor=redactor
     )

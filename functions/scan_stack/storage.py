@@ -10,7 +10,6 @@ from typing import TypeVar
 from driftwarden.core.errors import PublishError
 from driftwarden.findings.lifecycle import apply_scan, restore_findings
 from driftwarden.findings.log.outbox import queue_events
-from driftwarden.findings.model.finding import SCAN_FAILURE_ID
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.scan_lease import UnsavedUpdates
 from driftwarden.findings.storage.store import StoredRecord, locate_history
@@ -35,7 +34,6 @@ class StoredScan:
     """The history and the report after a scan.
 
     Attributes:
-        had_failed: The scan before this one failed.
         errors: Redacted messages.
         page_error: Why the HTML page could not be rendered, or "".
         has_unsaved_findings: The stored history lacks this scan, or what the sinks received.
@@ -43,7 +41,6 @@ class StoredScan:
 
     history: StoredRecord[FindingHistory]
     report: StoredReport
-    had_failed: bool
     errors: tuple[str, ...]
     page_error: str = ""
     has_unsaved_findings: bool = False
@@ -87,10 +84,7 @@ def store_scan(
     if may_replace_latest:
         _try_s3(partial(bucket.store_latest, report.document), errors)
 
-    had_failed = any(finding.logical_id == SCAN_FAILURE_ID for finding in before.record.open_findings)
-    return StoredScan(
-        history=history, report=report, had_failed=had_failed, errors=tuple(errors), page_error=page_error
-    )
+    return StoredScan(history=history, report=report, errors=tuple(errors), page_error=page_error)
 
 
 def _prepare_history_update(

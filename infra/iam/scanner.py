@@ -81,7 +81,7 @@ def build_output_statements(
 ) -> Iterator[iam.PolicyStatement]:
     """Yield the statements needed to store and publish results.
 
-    Scanners share only the ownership index, the account marker and the records of their rule files.
+    Scanners share only the ownership index, their account's record and the records of their rule files.
     """
     stack = get_stack_id(watched)
     running = f"{outputs.reports}/{build_lease_key(stack)}"
@@ -101,9 +101,8 @@ def build_output_statements(
     yield _allow("UpdateShared", ["s3:GetObject", "s3:PutObject"], shared_arns)
     yield _allow_snapshot_key(watched, outputs)
     yield _allow("ManageScanLease", ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"], [running])
-    if watched.role_arn:
-        account_status_arn = f"{outputs.reports}/{build_account_key(watched.role_arn)}"
-        yield _allow("UpdateAccountStatus", ["s3:GetObject", "s3:PutObject"], [account_status_arn])
+    account_arn = f"{outputs.reports}/{build_account_key(stack, watched.role_arn)}"
+    yield _allow("UpdateAccountStatus", ["s3:GetObject", "s3:PutObject"], [account_arn])
 
     yield _allow("PublishAlerts", [*ALERT_ACTIONS], outputs.topics)
     if watched.security_hub and not watched.role_arn:

@@ -12,7 +12,16 @@ from constructs import Construct
 
 from driftwarden.core.deployment_outputs import RESPONDER_OUTPUT, VIEWER_OUTPUT
 from driftwarden.core.model import SourceKind
-from driftwarden.reports.storage.keys import EVENTS, FLEETS, HISTORIES, LATEST, PAGES, REPORTS, RULE_RECORDS
+from driftwarden.reports.storage.keys import (
+    ACCOUNTS,
+    EVENTS,
+    FLEETS,
+    HISTORIES,
+    LATEST,
+    PAGES,
+    REPORTS,
+    RULE_RECORDS,
+)
 from driftwarden.state.keys import ControlKeys, StateKeys
 
 from ..config.models import ScheduledFleet, WatchedStack
@@ -22,7 +31,7 @@ from .names import build_name_pattern
 from .principals import allow_key_use
 
 _SCANNER_ALIAS: Final = "driftwarden-manual"
-_VIEWED_PREFIXES: Final = (REPORTS, PAGES, LATEST, HISTORIES, EVENTS, FLEETS, RULE_RECORDS)
+_VIEWED_PREFIXES: Final = (REPORTS, PAGES, LATEST, HISTORIES, EVENTS, FLEETS, ACCOUNTS, RULE_RECORDS)
 """Not the task tokens, the snapshots or the declarations of other stacks."""
 _MAX_STATE_LOCATIONS: Final = 1
 """A second state bucket or prefix can exceed the size of a managed policy."""

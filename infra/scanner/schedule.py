@@ -83,6 +83,7 @@ class ScanSchedule(Construct):
             source=watched.source,
             state_bucket=get_state_bucket_name(watched),
             state_prefix=watched.state_prefix,
+            role_arn=watched.role_arn,
         )
         publish_scan_target(self, target)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from traceback import walk_tb
+from typing import Final
 
 
 class DriftwardenError(Exception):
@@ -39,6 +40,14 @@ class ConfigurationError(DriftwardenError):
 
 class RoleNotAssumed(ConfigurationError):
     """sts:AssumeRole failed."""
+
+
+class AwsUnavailable(DriftwardenError):
+    """A scan failed because AWS kept returning server errors, throttled it or could not be reached."""
+
+
+OUTAGE_ERRORS: Final = (RoleNotAssumed.__name__, AwsUnavailable.__name__)
+"""The classes of the errors that stop the scans of many stacks at once, as reports name them."""
 
 
 class DeploymentNotFound(ConfigurationError):

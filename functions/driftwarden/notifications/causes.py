@@ -8,7 +8,7 @@ from enum import StrEnum
 from functools import lru_cache
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from driftwarden.core.errors import RoleNotAssumed
+from driftwarden.core.errors import OUTAGE_ERRORS
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.facts import Problem
@@ -24,10 +24,6 @@ from driftwarden.reports.document import Notice
 
 ENDED_PROBLEM: Final = "ended"
 """The `Cause.rule` of a problem that has ended."""
-DAILY: Final = "daily"
-"""The `Update.reminder_period` of lost watch and of a failed scan."""
-WEEKLY: Final = "weekly"
-"""The `Update.reminder_period` of a gap or another problem."""
 
 Change: TypeAlias = Literal[
     "new", "changed", "raised", "ended", "transient", "destroyed", "notice", "attributed", "unchanged"
@@ -66,7 +62,7 @@ class Silence(StrEnum):
     OTHER_ALERT = "cause"
     """Another alert announces it, such as that about a new rule."""
     ACCOUNT_PROBLEM = "account"
-    """One problem stands for all stacks whose role cannot be assumed."""
+    """One problem stands for all stacks that an outage keeps from being scanned."""
 
 
 class Cause(NamedTuple):
@@ -101,9 +97,9 @@ class Cause(NamedTuple):
         return self.rule == ENDED_PROBLEM
 
     @property
-    def is_role_failure(self) -> bool:
-        """Whether it is a scan that failed because a role could not be assumed."""
-        return self.rule == RoleNotAssumed.__name__
+    def is_outage(self) -> bool:
+        """Whether it is a scan that failed for a reason that other stacks share."""
+        return self.rule in OUTAGE_ERRORS
 
     @property
     def is_critical(self) -> bool:
@@ -125,7 +121,6 @@ class Update:
         needs_no_message: Another alert announces it, such as that about a new rule. It is only recorded.
         changes: The revisions that it stands for. None if it is always sent at once.
         notes: Sentences about the authors of the finding's unsent edits.
-        reminder_period: `DAILY` or `WEEKLY`; "" if only `every_scan` repeats it.
         value_id: Identifies the value that a page is about.
         exit_status: The combined status of its stack's open findings.
     """
@@ -142,7 +137,6 @@ class Update:
     needs_no_message: bool = False
     changes: FindingChanges | None = None
     notes: tuple[str, ...] = ()
-    reminder_period: str = ""
     is_from_first_scan: bool = False
     variant: str = ""
     other_accounts: tuple[str, ...] = ()

@@ -33,11 +33,14 @@ class FindingChange:
 
     Attributes:
         reason: See `QueuedChange`.
-        identities: The `Writer.key` of each writer, and `UNKNOWN_AUTHOR` if one cannot be named.
+        identities: The `Writer.key` of each writer, and `UNKNOWN_AUTHOR` if one cannot be named. An AWS
+            service (see `Writer.is_service`) is left out, so it is never a new or a known author.
         overwritten: Those of `identities` whose value another writer replaced before the scan.
+        previous_identities: Those that set the value which this change replaced.
         names: The writers as messages name them.
         is_pending: Event history may still add to `identities`.
         may_have_bystander: A later record may still show that one of them did not write the property.
+        is_by_service: So far, an AWS service is the only writer, and it is known to have made the change.
         can_wait: The next lookup comes soon enough to wait for that.
         is_named_late: Its high or critical alert named no author, so the digest does that.
         is_hidden: A `by` rule hides the value, or it is the end of such a value.
@@ -55,9 +58,11 @@ class FindingChange:
     reason: str = ""
     identities: tuple[str, ...] = ()
     overwritten: tuple[str, ...] = ()
+    previous_identities: tuple[str, ...] = ()
     names: tuple[str, ...] = ()
     is_pending: bool = False
     may_have_bystander: bool = False
+    is_by_service: bool = False
     can_wait: bool = False
     is_named_late: bool = False
     is_hidden: bool = False
@@ -69,6 +74,15 @@ class FindingChange:
     @property
     def is_end(self) -> bool:
         return self.action != "set"
+
+    @property
+    def may_be_undo_by_other(self) -> bool:
+        """Whether anyone but the value's author undid it, or event history may still show that."""
+        if self.action != "undone" or self.is_by_service:
+            return False
+        if self.is_pending and self.may_have_bystander:
+            return True
+        return not set(self.identities).issubset(self.previous_identities)
 
     @property
     def remembered_identities(self) -> tuple[str, ...]:
@@ -218,6 +232,10 @@ class ChangeReader:
         # A trusted value is still open if its author was confirmed after the rules were applied.
         is_still_open = self._finding.is_open and edit.revision == self._revisions.number
         may_be_hidden = (edit.is_trusted and is_still_open) or _may_be_by_rule_role(edit)
+        can_wait = edit.can_wait and is_in_time
+        previous = self._revisions.find_edit(edit.revision - 1)
+        # The digest takes such an undo without its author, so no later scan would reset the others.
+        is_unattributed_undo = edit.is_undo and edit.is_pending and not can_wait
         return FindingChange(
             revision=edit.revision,
             action=_get_action(edit),
@@ -227,15 +245,17 @@ class ChangeReader:
             reason=sys.intern(self._revisions.find_reason(edit)),
             identities=_list_identities(edit),
             overwritten=_list_overwritten(edit),
+            previous_identities=_list_value_authors(previous),
             names=_list_names(edit),
             is_pending=edit.is_pending,
             may_have_bystander=edit.author is not None and edit.author.state is AuthorState.PENDING,
-            can_wait=edit.can_wait and is_in_time,
+            is_by_service=_is_by_service(edit),
+            can_wait=can_wait,
             is_named_late=self._is_named_late(edit),
             is_hidden=edit.is_trusted and not is_still_open,
             breaks_rule=edit.breaks_rule,
             awaits_rule=may_be_hidden and is_in_time,
-            resets_authors=_resets_authors(edit, self._revisions.find_edit(edit.revision - 1)),
+            resets_authors=is_unattributed_undo or _resets_authors(edit, previous),
         )
 
     def _is_named_late(self, edit: Edit) -> bool:
@@ -283,7 +303,7 @@ def _list_identities(edit: Edit) -> tuple[str, ...]:
     author = edit.author
     if author is None:
         return (UNKNOWN_AUTHOR,)
-    keys = {writer.key or writer.name for writer in author.identities}
+    keys = {writer.key or writer.name for writer in author.identities if not writer.is_service}
     is_unexplained = author.has_gaps or not author.writers
     if is_unexplained and not edit.is_pending:
         keys.add(UNKNOWN_AUTHOR)
@@ -294,6 +314,23 @@ def _list_overwritten(edit: Edit) -> tuple[str, ...]:
     if edit.author is None:
         return ()
     return tuple(sorted(writer.key for writer in edit.author.identities if writer.is_earlier))
+
+
+def _list_value_authors(edit: Edit | None) -> tuple[str, ...]:
+    if edit is None or not edit.live_hash:
+        return ()
+    overwritten = _list_overwritten(edit)
+    return tuple(identity for identity in _list_identities(edit) if identity not in overwritten)
+
+
+def _is_by_service(edit: Edit) -> bool:
+    """An operation on the resource is not enough. Someone else's write may still be missing beside it."""
+    author = edit.author
+    if author is None or author.has_gaps or _list_identities(edit):
+        return False
+    return any(
+        writer.certainty != "resource only" or writer.is_from_change_event for writer in author.writers
+    )
 
 
 def _may_be_by_rule_role(edit: Edit) -> bool:

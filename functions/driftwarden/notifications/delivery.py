@@ -17,7 +17,7 @@ from itertools import chain, islice
 from typing import TypeVar
 
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import AccountRecord, FactRecord
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import Incident
 from driftwarden.findings.storage.store import StoredRecord
@@ -26,6 +26,7 @@ from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.digest.queue import MAX_BATCH_SIZE, QueuedChange, queue_changes
 from driftwarden.notifications.incidents import build_incident
+from driftwarden.notifications.known_authors import add_shared_authors
 from driftwarden.notifications.outcome import DeliveryOutcome, ErrorLog
 from driftwarden.notifications.policy import DeliveryPlan, decide
 from driftwarden.notifications.publisher import Publisher
@@ -61,6 +62,7 @@ def deliver(
     updates: Iterable[Update],
     situation: Situation,
     context: SenderContext,
+    account: StoredRecord[AccountRecord] | None = None,
 ) -> DeliveryOutcome[R]:
     """Decide what is due, publish it on each route and record it. One failure does not stop the rest.
 
@@ -69,9 +71,15 @@ def deliver(
         updates: How its own facts, and those of a fleet's stacks, differ from their last alerts.
         situation: See `decide`. `routes` and `is_saved` are set here. Only a fleet sets `loaded_stacks`.
         context: The topics, and the loaders of what the messages are about.
+        account: The record that a listed stack shares with others.
     """
     situation = _complete_situation(situation, sender_record, context)
-    decision = decide(updates, sender_record.record.sent, situation)
+    sent = sender_record.record.sent
+    if account:
+        sent = add_shared_authors(sent, account.record.sent)
+        # Without a stored record, the outage would alert in every scan, and its incident would never end.
+        situation = replace(situation, has_account_record=account.is_saved)
+    decision = decide(updates, sent, situation)
     errors = ErrorLog(context.redactor)
     now = situation.now
 
@@ -90,6 +98,8 @@ def deliver(
     decision, unqueued_stacks = _queue_deferred(stored.bucket, decision, errors)
 
     saver = DeliverySaver(stored, decision, published, errors)
+    if account:
+        saver.save_shared_authors(account, now)
     unsaved_stacks = saver.save_histories(context, unsaved_incidents)
     saved = saver.save_sender_record(opened_incidents, ended_members, now)
     return DeliveryOutcome(

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from datetime import timedelta
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.grouping import group_by
@@ -26,7 +25,6 @@ class Message:
 
     Attributes:
         owner: Whose topic gets it; "" for the shared topic, and for the routes that all owners share.
-        interval: If it reminds of open updates: the longest reminder interval that it covers.
         watched_stack_count: For an inventory, the size of the fleet, with `watched_account_count`.
         incident: The name of the incident that a page opens.
     """
@@ -35,7 +33,6 @@ class Message:
     owner: str
     grouping: Grouping
     updates: list[Update]
-    interval: timedelta | None = None
     watched_stack_count: int = 0
     watched_account_count: int = 0
     incident: str = ""

@@ -37,7 +37,10 @@ class HoldRules:
         """Return why an update never gets a message of its own. The first reason that applies is used."""
         if update.needs_no_message:
             return Silence.OTHER_ALERT
-        if self._situation.has_account_record and update.cause.is_role_failure:
+        situation = self._situation
+        # With `every_scan`, each scanner alerts about its own failure. The outage still pages only once.
+        is_released = situation.alerts_every_scan(update) and update.route is not Route.URGENT
+        if situation.has_account_record and update.cause.is_outage and not is_released:
             return Silence.ACCOUNT_PROBLEM
         return None
 

@@ -97,7 +97,7 @@ def name_page(message: Message, fleet: str) -> Message:
     elif first.change == "notice":
         label = "rule-file"
     else:
-        # Outside a fleet, such a problem is that of an account, whose id is its key.
+        # Outside a fleet, such a problem is an outage, whose key names its account.
         label = fleet or first.id
     values = sorted(f"{_get_path(update.stack)} {update.value_id}" for update in message.updates)
     return _set_name(message, f"{encode_segment(label)[:_MAX_LABEL_LENGTH]}-{compute_id(*values)}")

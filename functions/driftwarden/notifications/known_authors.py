@@ -1,21 +1,28 @@
-"""Remembers the authors that a listed stack or a fleet has alerted about. No I/O.
+"""Remembers the authors that have alerted. No I/O.
 
-An author is known for one scope and one severity. The scope is the finding. In a fleet, below high, it is
+An author is known for one scope and one severity. From high on, the scope is the finding. Below high, it is
 that property of that resource type in all stacks of one owner.
+
+A fleet keeps all its authors in its own record. A listed stack keeps those from high on in its history, and
+the others in the `AccountRecord`, which other stacks' scanners can write too.
 """
 
 from __future__ import annotations
 
 import heapq
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.model.sent import SentRecord
 from driftwarden.notifications.causes import Route, Update, compute_id, format_topic
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 
+OWN_LEVELS: Final = (SeverityLevel.HIGH,)
+"""The severities whose authors are known only to one finding. No author is known at critical."""
+SHARED_LEVELS: Final = (SeverityLevel.MEDIUM, SeverityLevel.LOW)
 RETENTION: Final = timedelta(days=30)
 MAX_ENTRIES: Final = 20_000
 """Limits the stored record to about 1.5 MB. The oldest authors are forgotten, so they alert again."""
@@ -26,35 +33,34 @@ _PENDING_AUTHOR: Final = "pending"
 class KnownAuthors:
     """A mutable copy of `SentRecord.known_authors`, without the entries that have expired at `now`.
 
-    An entry's key has three words: the severity, `set` or `undone`, and a hash of the identity.
+    An entry's key has two words: the severity, and a hash of the identity.
     """
 
-    def __init__(self, stored: Mapping[str, Mapping[str, str]], now: str, *, is_fleet: bool) -> None:
-        self._is_fleet = is_fleet
+    def __init__(self, stored: Mapping[str, Mapping[str, str]], now: str) -> None:
         oldest = shift_timestamp(now, -RETENTION)
         self._scopes: dict[str, dict[str, str]] = {}
         for scope, entries in stored.items():
             self._scopes[scope] = {key: at for key, at in entries.items() if at > oldest}
 
     def has_new_author(self, update: Update, change: FindingChange) -> bool:
-        """Return whether any writer of a change is new. Who has only undone a value is new to setting one."""
-        entries = self._scopes.get(self._get_scope(update, change.level), {})
-        return any(entries.keys().isdisjoint(_list_keys(change, name)) for name in change.identities)
+        """Return whether any writer of a change is new."""
+        entries = self._scopes.get(_get_scope(update, change.level), {})
+        return any(_build_key(change.level, identity) not in entries for identity in change.identities)
 
     def may_be_known(self, update: Update, change: FindingChange) -> bool:
         """Return whether a pending author can turn out to be known."""
         if not change.may_have_bystander:
             return not self.has_new_author(update, change)
-        entries = self._scopes.get(self._get_scope(update, change.level), {})
+        entries = self._scopes.get(_get_scope(update, change.level), {})
         if change.identities:
-            return any(entries.keys() & _list_keys(change, name) for name in change.identities)
-        return any(key.startswith(_list_prefixes(change)) for key in entries)
+            return any(_build_key(change.level, identity) in entries for identity in change.identities)
+        return any(_has_level(key, [change.level]) for key in entries)
 
     def record(self, alerted: Iterable[Update], others: Iterable[Update]) -> None:
         """Apply the changes of recorded updates, in the order in which scans saw them.
 
         Args:
-            alerted: The updates of delivered alerts. Their authors become known.
+            alerted: The updates of delivered alerts. The authors of their values become known.
             others: Those that had no alert now. Their authors only stay known, unless an earlier alert was
                 sent without waiting for them.
         """
@@ -69,41 +75,65 @@ class KnownAuthors:
             if not change.is_hidden and change.level is not SeverityLevel.CRITICAL:
                 self._remember(update, change, was_alerted=was_alerted)
 
-    def to_dict(self) -> dict[str, dict[str, str]]:
-        """Return the stored form."""
-        entries = ((at, scope, key) for scope, own in self._scopes.items() for key, at in own.items())
+    def to_dict(self, levels: Collection[SeverityLevel]) -> dict[str, dict[str, str]]:
+        """Return the stored form of the authors that are known at these severities."""
+        scopes = _select_levels(self._scopes, levels)
+        entries = ((at, scope, key) for scope, own in scopes.items() for key, at in own.items())
         stored: dict[str, dict[str, str]] = {}
         for at, scope, key in heapq.nlargest(MAX_ENTRIES, entries):
             stored.setdefault(scope, {})[key] = at
         return stored
 
     def _remember(self, update: Update, change: FindingChange, *, was_alerted: bool) -> None:
-        entries = self._scopes.setdefault(self._get_scope(update, change.level), {})
-        identities = change.remembered_identities
-        if change.is_pending and not identities:
-            identities = (_PENDING_AUTHOR,)
-        for identity in identities:
-            keys = _list_keys(change, identity)
-            if was_alerted:
-                entries.setdefault(keys[0], change.seen_at)
-            for key in entries.keys() & keys:
-                entries[key] = max(entries[key], change.seen_at)
+        entries = self._scopes.setdefault(_get_scope(update, change.level), {})
+        pending_key = _build_key(change.level, _PENDING_AUTHOR)
+        keys = [_build_key(change.level, identity) for identity in change.remembered_identities]
+        if change.is_pending and not (keys or change.is_by_service):
+            keys = [pending_key]
+        elif entries.get(pending_key) == change.seen_at:
+            del entries[pending_key]  # The author is named now, and may be a service.
+
+        for key in keys:
+            # Who has only undone a value is new to setting one.
+            if key in entries or (was_alerted and not change.is_end):
+                entries[key] = max(entries.get(key, ""), change.seen_at)
 
     def _forget_others(self, update: Update, change: FindingChange) -> None:
         """Forget all other authors at each severity, unless they have edited since the change."""
         own = tuple(map(compute_id, change.remembered_identities))
-        for scope in {self._get_scope(update, level) for level in SeverityLevel}:
+        for scope in {_get_scope(update, level) for level in SeverityLevel}:
             entries = self._scopes.get(scope, {})
             self._scopes[scope] = {
                 key: at for key, at in entries.items() if key.endswith(own) or at > change.seen_at
             }
 
-    def _get_scope(self, update: Update, level: SeverityLevel) -> str:
-        changes = update.changes
-        if changes is None or not self._is_fleet or level.is_at_least(SeverityLevel.HIGH):
-            return update.id
-        # The topic of a tag has no resource type, because one job tags resources of every type.
-        return compute_id(update.owner, format_topic(changes.resource_type, changes.path), changes.path)
+
+def add_shared_authors(own: SentRecord, shared: SentRecord) -> SentRecord:
+    """Return a listed stack's record with the authors below high from its account's.
+
+    Any other entry there is ignored, so that no other stack's scanner can defer a high alert.
+    """
+    scopes = _select_levels(shared.known_authors, SHARED_LEVELS)
+    for scope, entries in _select_levels(own.known_authors, OWN_LEVELS).items():
+        scopes[scope] = scopes.get(scope, {}) | entries
+    return own.model_copy(update={"known_authors": scopes})
+
+
+def _select_levels(
+    scopes: Mapping[str, Mapping[str, str]], levels: Collection[SeverityLevel]
+) -> dict[str, dict[str, str]]:
+    return {
+        scope: {key: at for key, at in entries.items() if _has_level(key, levels)}
+        for scope, entries in scopes.items()
+    }
+
+
+def _get_scope(update: Update, level: SeverityLevel) -> str:
+    changes = update.changes
+    if changes is None or level not in SHARED_LEVELS:
+        return update.id
+    # The topic of a tag has no resource type, because one job tags resources of every type.
+    return compute_id(update.owner, format_topic(changes.resource_type, changes.path), changes.path)
 
 
 def _iter_changes(updates: Iterable[Update]) -> Iterator[tuple[Update, FindingChanges, FindingChange]]:
@@ -114,10 +144,9 @@ def _iter_changes(updates: Iterable[Update]) -> Iterator[tuple[Update, FindingCh
                 yield update, update.changes, change
 
 
-def _list_prefixes(change: FindingChange) -> tuple[str, str]:
-    return f"{change.level} {change.action} ", f"{change.level} set "
+def _build_key(level: SeverityLevel, identity: str) -> str:
+    return f"{level} {compute_id(identity)}"
 
 
-def _list_keys(change: FindingChange, identity: str) -> list[str]:
-    """List the keys that make a writer known for a change, starting with the one that the change adds."""
-    return [prefix + compute_id(identity) for prefix in _list_prefixes(change)]
+def _has_level(key: str, levels: Collection[SeverityLevel]) -> bool:
+    return key.partition(" ")[0] in levels

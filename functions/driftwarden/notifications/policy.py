@@ -4,7 +4,8 @@ An update with news has one of four outcomes. It is due, and goes into a message
 into the next digest. It is held, and a later delivery decides again. Or it is silent, and is only recorded
 because a rule hides it or another message stands for it.
 
-The due updates and reminders are arranged into the messages of each route, with pages first.
+The due updates are arranged into the messages of each route, with pages first. With `every_scan`, reminders
+repeat the unchanged updates.
 """
 
 from __future__ import annotations
@@ -19,7 +20,6 @@ from driftwarden.notifications.causes import Hold, Route, Silence, Update
 from driftwarden.notifications.grouping import Message, group_updates
 from driftwarden.notifications.holds import HoldRules
 from driftwarden.notifications.incidents import find_ended_members, name_page, split_repeated_pages
-from driftwarden.notifications.reminders import build_reminders
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.timing import Timing, TimingRule, mark_deferred
 
@@ -118,7 +118,7 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     # that update is dropped, so that the finding is not listed twice.
     released = {(update.stack, update.id) for update in due if update.hold and update.route is not Route.CHAT}
     to_remind = [u for u in divided.unchanged if (u.stack, u.id) not in released]
-    reminders = list(build_reminders(to_remind, sent, situation))
+    reminders = list(_build_reminders(to_remind, situation))
     messages = [*repeated_pages, *_build_messages(due, reminders, situation)]
     ended_members = _find_ended_members(divided.urgent, sent, situation)
     return DeliveryPlan(messages, news.silent, news.held, ended_members, news.deferred)
@@ -146,7 +146,7 @@ def _divide_updates(updates: Iterable[Update], situation: Situation) -> _Divided
 def _mark_silent(update: Update, silence: Silence) -> Update:
     alert_record = replace(update.alert_record, grouping=silence.value)
     if silence is Silence.ACCOUNT_PROBLEM:
-        # The account's problem has its own reminders and its own end.
+        # The account's problem has its own end.
         alert_record = alert_record.as_ended()
     return replace(update, alert_record=alert_record)
 
@@ -160,6 +160,17 @@ def _find_ended_members(
     if situation.is_run:
         run_started = situation.run_started or situation.now
     return find_ended_members(sent.incidents, urgent, situation.loaded_stacks, run_started)
+
+
+def _build_reminders(unchanged: Sequence[Update], situation: Situation) -> Iterator[Message]:
+    """Yield a message for each route and owner with what `every_scan` repeats. A fleet does so in a run."""
+    if situation.fleet and not situation.is_run:
+        return
+    by_owner = group_by(filter(situation.is_repeated, unchanged), lambda update: update.owner)
+    for owner, updates in sorted(by_owner.items()):
+        for route in (Route.CHAT, Route.TOPIC):
+            if route in situation.routes:
+                yield Message(route, owner, "reminder", updates)
 
 
 def _build_messages(
@@ -183,17 +194,12 @@ def _build_messages(
         yield from own_reminders
 
 
-def _join_reminder(route: Route, news: Sequence[Update], reminder: Message) -> Iterator[Message]:
+def _join_reminder(route: Route, news: Sequence[Update], reminder: Message) -> list[Message]:
     """A listed stack has one alert for what is new and what is still open."""
     # What the topic is reminded of can be news for chat.
     news_ids = {update.id for update in news if route is Route.CHAT}
     still_open = [update for update in reminder.updates if update.id not in news_ids]
-    for message in group_updates(route, reminder.owner, (*news, *still_open)):
-        has_reminder = any(update.change == "unchanged" for update in message.updates)
-        if has_reminder:
-            yield replace(message, interval=reminder.interval)
-        else:
-            yield message
+    return group_updates(route, reminder.owner, (*news, *still_open))
 
 
 def _group_news(route: Route, owner: str, updates: list[Update], situation: Situation) -> Iterator[Message]:

@@ -11,7 +11,6 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST, SentAlert, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import decide
-from driftwarden.notifications.reminders import EVERY_SCAN, get_reminder_period
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 
@@ -42,10 +41,10 @@ def explain_alerts(
     deferred_ids = {update.id for update in decision.deferred} - holds.keys()
 
     waiting = {}
-    reminded = {}
+    unchanged = {}
     for update in updates:
         if update.change == "unchanged":
-            reminded[update.id] = _explain_reminder(update, situation)
+            unchanged[update.id] = update
         elif update.id in deferred_ids:
             waiting[update.id] = "The change needs no alert, and will be in a digest."
         elif update.change != "attributed":
@@ -56,8 +55,10 @@ def explain_alerts(
     for finding in (*history.open_findings, *history.suppressed, *history.findings):
         key = ids.get(finding.key, "")
         sentences = list(_explain_state(finding, history.sent.alerts.get(key)))
-        if next_alert := waiting.get(key) or reminded.get(key):
-            sentences.append(next_alert)
+        if key in waiting:
+            sentences.append(waiting[key])
+        elif key in unchanged:
+            sentences.append(_explain_repeat(history, finding, unchanged[key], situation))
         reasons.setdefault(finding.key, (finding, " ".join(sentences)))
     return list(reasons.values())
 
@@ -92,12 +93,11 @@ def _explain_due(hold: Hold | None, situation: Situation, has_failed: bool) -> s
     return f"The alert is due, and is sent by {when} at the latest."
 
 
-def _explain_reminder(update: Update, situation: Situation) -> str:
-    period = get_reminder_period(update, situation)
-    if period == EVERY_SCAN:
+def _explain_repeat(
+    history: FindingHistory, finding: TrackedFinding, update: Update, situation: Situation
+) -> str:
+    if situation.is_repeated(update):
         return "The rule file repeats it on every scan."
-    if period:
-        return f"It is in the {period} reminder."
-    if update.cause.level is SeverityLevel.CRITICAL:
+    if finding.level is SeverityLevel.CRITICAL or history.is_lost_watch(finding):
         return "The digest lists it daily."
     return "The digest lists it weekly."

@@ -2,22 +2,23 @@
 
 A fleet saves the alerts about each stack in that stack's history, and everything else in its own record.
 
-The sender also records what limits its later messages: when each owner was reminded, which causes were just
-sent, and which authors are known.
+The sender also records what limits its later messages: which causes were just sent, and which authors are
+known.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Final, Generic, TypeVar
 
 from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.core.model import StackId
-from driftwarden.findings.model.facts import FactRecord, build_delivery_problem
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.model.facts import AccountRecord, FactRecord, build_delivery_problem
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import Incident, IncidentMember, SentRecord
 from driftwarden.findings.storage.store import StoredRecord
@@ -26,7 +27,7 @@ from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.holds import CAUSE_INTERVAL, NOTICE_WINDOW
 from driftwarden.notifications.incidents import select_members
-from driftwarden.notifications.known_authors import KnownAuthors
+from driftwarden.notifications.known_authors import OWN_LEVELS, SHARED_LEVELS, KnownAuthors
 from driftwarden.notifications.outcome import ErrorLog
 from driftwarden.notifications.policy import DeliveryPlan
 from driftwarden.notifications.publisher import ChatResult, Published
@@ -49,6 +50,11 @@ class _RecordUpdates:
 
     sent: list[tuple[Update, str]] = field(default_factory=list)
     unsent: list[Update] = field(default_factory=list)
+
+    def postpone(self, ids: Collection[str]) -> None:
+        """Treat the updates with these ids as unsent."""
+        self.unsent += [update for update, _ in self.sent if update.id in ids]
+        self.sent = [(update, grouping) for update, grouping in self.sent if update.id not in ids]
 
     def apply(self, record: R, *, has_chat: bool) -> R:
         """Record what was sent, except a later revision of a finding whose earlier value is still due."""
@@ -88,6 +94,25 @@ class DeliverySaver(Generic[R]):
                 stacks.update(update.stack for update in message.updates if update.stack)
         return stacks
 
+    def save_shared_authors(self, account: StoredRecord[AccountRecord], now: str) -> None:
+        """Update the authors that a listed stack shares. Call it before `save_sender_record`.
+
+        If that fails, a change that resets authors is not recorded, so the next delivery repeats it.
+        """
+        updates = [update for update, _ in self._own_updates.sent if update.changes]
+        if not updates:
+            return
+
+        def change(record: AccountRecord) -> AccountRecord:
+            sent = record_authors(record.sent, self._published.messages, self._silent, now, SHARED_LEVELS)
+            return record.model_copy(update={"sent": sent})
+
+        try:
+            account.update(change)
+        except PublishError as error:
+            self._errors.add_failure(error)
+            self._own_updates.postpone({update.id for update in updates if _resets_authors(update)})
+
     def save_histories(
         self, context: SenderContext, unsaved_incidents: Mapping[str, Incident]
     ) -> set[StackId]:
@@ -123,15 +148,16 @@ class DeliverySaver(Generic[R]):
         if not has_changed and not stored.record.sent.claimed_at:
             return stored
 
-        received = list(self._published.messages)
-        if chat.is_in_use:
-            received += chat.messages
+        messages = self._published.messages
+        levels: Collection[SeverityLevel] = (*OWN_LEVELS, *SHARED_LEVELS)
+        if isinstance(stored.record, FindingHistory):
+            levels = OWN_LEVELS
 
         def change(record: R) -> R:
             record = self._own_updates.apply(record, has_chat=chat.is_in_use)
             record = record_ended_members(record.add_incidents(opened), ended_members)
-            is_fleet = not isinstance(record, FindingHistory)
-            sent = record_messages(record.sent, received, self._silent, now, self._failed, is_fleet=is_fleet)
+            sent = record_authors(record.sent, messages, self._silent, now, levels)
+            sent = record_messages(sent, messages, now)
             released = sent.model_copy(update={"claimed_at": ""})
             return _track_chat_problem(record.model_copy(update={"sent": released}), chat, now)
 
@@ -179,28 +205,18 @@ def _track_chat_problem(record: R, chat: ChatResult, now: str) -> R:
     return record.track_problems(found, lambda problem: problem.key == CHAT, now)
 
 
-def record_messages(
-    sent: SentRecord,
-    messages: Sequence[Message],
-    silent: Sequence[Update],
-    now: str,
-    failed: Sequence[Message] = (),
-    *,
-    is_fleet: bool = False,
-) -> SentRecord:
-    """Return what a fleet or listed stack has sent after a delivery.
+def _resets_authors(update: Update) -> bool:
+    return update.changes is not None and any(change.resets_authors for change in update.changes.items)
+
+
+def record_messages(sent: SentRecord, messages: Sequence[Message], now: str) -> SentRecord:
+    """Return a sender's record with the times that space out later messages.
 
     Args:
         sent: What it had sent before.
-        messages: Those that were received.
-        silent: The updates that needed no message, or were queued for the digest.
+        messages: The alerts and pages that were received. Chat repeats them, and must not hold an update.
         now: Current time (ISO 8601).
-        failed: The messages that stay due.
-        is_fleet: The sender is a fleet.
     """
-    chat_reminders = _track_chat_reminders(sent, messages, failed, now)
-    # Chat repeats what the topics get, so it must not hold a topic's update.
-    messages = [message for message in messages if message.route is not Route.CHAT]
     updates = [update for message in messages for update in message.updates]
     recent_causes = _keep_recent(sent.recent_causes, now, CAUSE_INTERVAL)
     for cause in {update.cause for update in updates if update.change != "unchanged"}:
@@ -209,45 +225,30 @@ def record_messages(
     times = [at for at in sent.notice_times if not has_elapsed(at, now, NOTICE_WINDOW)]
     if any(update.change == "notice" and update.stack is None for update in updates):
         times.append(now)
+    return sent.model_copy(update={"recent_causes": recent_causes, "notice_times": times})
 
+
+def record_authors(
+    sent: SentRecord,
+    messages: Sequence[Message],
+    silent: Sequence[Update],
+    now: str,
+    levels: Collection[SeverityLevel],
+) -> SentRecord:
+    """Return a record with the authors that are known after a delivery.
+
+    Args:
+        sent: The record before it.
+        messages: Those that were received.
+        silent: The updates that needed no message, or were queued for the digest.
+        now: Current time (ISO 8601).
+        levels: The severities whose authors this record keeps.
+    """
     # The inventory is about old edits, so it teaches no authors.
     alerts = [message for message in messages if message.grouping != "inventory"]
-    authors = KnownAuthors(sent.known_authors, now, is_fleet=is_fleet)
+    authors = KnownAuthors(sent.known_authors, now)
     authors.record((update for message in alerts for update in message.updates), silent)
-
-    fields = {
-        "reminders": _add_reminders(sent.reminders, messages, now),
-        "chat_reminders": chat_reminders,
-        "known_authors": authors.to_dict(),
-        "recent_causes": recent_causes,
-        "notice_times": times,
-    }
-    return sent.model_copy(update=fields)
-
-
-def _track_chat_reminders(
-    sent: SentRecord, received: Sequence[Message], failed: Sequence[Message], now: str
-) -> dict[str, dict[str, str]]:
-    """Keep separate times for chat until both routes have a reminder. Later ones are sent together again."""
-    in_chat = [message for message in received if message.route is Route.CHAT]
-    times = _add_reminders(sent.reminders | sent.chat_reminders, in_chat, now)
-    owners = set(sent.chat_reminders)
-    owners -= {message.owner for message in received if message.interval is not None}
-    owners |= {message.owner for message in failed if message.interval is not None}
-    return {owner: times.get(owner, {}) for owner in sorted(owners)}
-
-
-def _add_reminders(
-    known: Mapping[str, dict[str, str]], messages: Sequence[Message], now: str
-) -> dict[str, dict[str, str]]:
-    """Return the times of the last reminders. One reminder also stands for those of shorter intervals."""
-    reminders = dict(known)
-    for message in messages:
-        if message.interval is not None:
-            seconds = int(message.interval.total_seconds())
-            longer = {key: at for key, at in reminders.get(message.owner, {}).items() if int(key) > seconds}
-            reminders[message.owner] = longer | {str(seconds): now}
-    return reminders
+    return sent.model_copy(update={"known_authors": authors.to_dict(levels)})
 
 
 def _keep_recent(times: Mapping[str, str], now: str, limit: timedelta) -> dict[str, str]:

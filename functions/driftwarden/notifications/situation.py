@@ -4,15 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from datetime import timedelta
-from typing import Final
 
 from driftwarden.core.model import StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.notifications.causes import Route, Update
-
-DAY: Final = timedelta(days=1)
-WEEK: Final = timedelta(days=7)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -24,12 +19,11 @@ class Situation:
         is_run: All stacks were considered. False after an event, which concerns only some.
         routes: The routes that exist.
         settings: Those of the rule file.
-        interval_minutes: The longest time between two runs.
         initial_stacks: The stacks whose first findings belong in an inventory.
         watched_stacks: All stacks of the fleet, which an inventory counts.
         short_lived: The deleted stacks that appeared after the first run, and lived under a week.
         manual_stacks: The stacks whose scan a person started. Their changes are sent at once.
-        has_account_record: A role that cannot be assumed is a problem there, and not in each stack.
+        has_account_record: An outage is one problem in the `AccountRecord`, and not one in each stack.
         is_saved: False if the facts could not be stored.
         loaded_stacks: The stacks whose stored facts are all among the updates. None stands for the record
             of the fleet or account. An incident can end only for these.
@@ -42,7 +36,6 @@ class Situation:
     is_run: bool = True
     routes: Collection[Route] = (Route.TOPIC,)
     settings: AlertSettings = field(default_factory=AlertSettings)
-    interval_minutes: int = 60
     initial_stacks: Collection[StackId] = ()
     watched_stacks: Collection[StackId] = ()
     short_lived: Collection[StackId] = ()
@@ -56,6 +49,10 @@ class Situation:
     def alerts_every_scan(self, update: Update) -> bool:
         """Return whether the rule file sets `every_scan`, and that applies to an update."""
         return self.settings.every_scan and not update.is_minor_unmanaged
+
+    def is_repeated(self, update: Update) -> bool:
+        """Return whether `every_scan` repeats an unchanged update."""
+        return self.alerts_every_scan(update) and update.alert_record.grouping != "inventory"
 
     def is_in_inventory(self, update: Update) -> bool:
         """Return whether an update belongs in the one message about a fleet's first scans."""

@@ -34,7 +34,7 @@ class TimingRule:
 
     def __init__(self, sent: SentRecord, situation: Situation, news: Sequence[Update]) -> None:
         self._situation = situation
-        self._authors = KnownAuthors(sent.known_authors, situation.now, is_fleet=bool(situation.fleet))
+        self._authors = KnownAuthors(sent.known_authors, situation.now)
         self._authors.record((), [update for update in news if update.change == "attributed"])
 
         deleted = {update.stack for update in news if update.cause.kind == "destroyed"}
@@ -106,8 +106,10 @@ class TimingRule:
         if self._is_immediate(update, changes):
             return Timing.AT_ONCE
 
-        ends_alert = change.is_end and changes.last_alert.awaits_end
-        is_news = ends_alert or self._may_have_new_author(update, change, last_reset)
+        if change.is_end:
+            is_news = _is_end_news(update, changes, change)
+        else:
+            is_news = self._may_have_new_author(update, change, last_reset)
         if is_news and self._may_alert(update, changes):
             return Timing.AT_ONCE
         if change.can_wait:
@@ -123,9 +125,7 @@ class TimingRule:
             return True
         if not situation.is_saved or not changes.can_defer:
             return True
-        # An end that is not over leaves the value live, as an acceptance does.
-        is_hiding = update.change == "ended" and not update.cause.is_over
-        return is_hiding and update.cause.level.is_at_least(SeverityLevel.HIGH)
+        return _leaves_value_live(update) and update.cause.level.is_at_least(SeverityLevel.HIGH)
 
     def _may_alert(self, update: Update, changes: FindingChanges) -> bool:
         """Return whether the finding reaches `digest_below`, or did so when it was last sent."""
@@ -136,11 +136,32 @@ class TimingRule:
         self, update: Update, change: FindingChange, last_reset: FindingChange | None
     ) -> bool:
         """A pending author counts as new, unless the change can wait and may be a known author's."""
+        if change.is_by_service:
+            return False
         if last_reset and not set(change.identities).issubset(last_reset.remembered_identities):
             return True
         if change.is_pending:
             return not (change.can_wait and self._authors.may_be_known(update, change))
         return self._authors.has_new_author(update, change)
+
+
+def _is_end_news(update: Update, changes: FindingChanges, change: FindingChange) -> bool:
+    """Return whether an end hides a value that has alerted, or is another author's undo of a high one.
+
+    For example, on-call stops a function by setting its concurrency to zero, and an intruder lifts the limit.
+    """
+    if _leaves_value_live(update):
+        return changes.last_alert.awaits_end
+    if not (change.may_be_undo_by_other and change.level.is_at_least(SeverityLevel.HIGH)):
+        return False
+    identities = set(change.identities)
+    may_be_own_undo = not identities or not identities.isdisjoint(change.previous_identities)
+    return not (change.can_wait and may_be_own_undo)
+
+
+def _leaves_value_live(update: Update) -> bool:
+    """Return whether a finding ends without being fixed, as when it is accepted or leaves its stack."""
+    return update.change == "ended" and not update.cause.is_over
 
 
 def mark_deferred(update: Update) -> Update:

@@ -17,13 +17,11 @@ from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.model.facts import FactRecord, Problem
-from driftwarden.findings.model.finding import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST, SentAlert
 from driftwarden.notifications.causes import (
-    DAILY,
     ENDED_PROBLEM,
-    WEEKLY,
     Cause,
     Hold,
     Route,
@@ -118,10 +116,7 @@ def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Updat
         elif was_open:
             yield create(change="ended", cause=cause._replace(rule=ENDED_PROBLEM, is_over=True))
     elif is_known and was_open:
-        period = WEEKLY
-        if problem.is_lost_watch:
-            period = DAILY
-        yield create(change="unchanged", cause=cause, alert_record=sent, reminder_period=period)
+        yield create(change="unchanged", cause=cause, alert_record=sent)
     else:
         alert_record = SentAlert(revision=problem.revision, at=builder.now, level=problem.severity)
         yield create(change="new", cause=cause, alert_record=alert_record)
@@ -188,19 +183,7 @@ class _FindingComparison:
             if news.is_due:
                 return
         if last_alert:
-            yield self._describe_unchanged(last_alert)
-
-    def _describe_unchanged(self, last_alert: SentAlert) -> Update:
-        finding = self._finding
-        if not finding.is_scan_health:
-            period = ""
-        elif last_alert.grouping == "inventory" or finding.logical_id == COVERAGE_GAP_ID:
-            period = WEEKLY
-        else:
-            period = DAILY
-        return self._builder.describe(
-            finding, "unchanged", get_cause(finding), last_alert, reminder_period=period
-        )
+            yield self._builder.describe(finding, "unchanged", get_cause(finding), last_alert)
 
     def _iter_closed(self) -> Iterator[Update]:
         finding = self._finding

@@ -5,14 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from botocore.exceptions import (
-    BotoCoreError,
-    ClientError,
-    HTTPClientError,
-    IncompleteReadError,
-    ParamValidationError,
-)
-from botocore.exceptions import ConnectionError as NoConnectionError
+from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
 
 from driftwarden.aws.error_codes import (
     ACCESS_DENIED_CODES,
@@ -22,6 +15,7 @@ from driftwarden.aws.error_codes import (
     get_error_code,
     get_error_message,
 )
+from driftwarden.aws.errors import NETWORK_ERRORS
 from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
@@ -42,7 +36,6 @@ _REDIRECT_CODES = frozenset(
     }
 )
 _OVERLOAD_CODES = THROTTLING_CODES | {"503", "ServiceUnavailable"}
-_NETWORK_ERRORS = (HTTPClientError, NoConnectionError, IncompleteReadError)
 _WRITES = frozenset({"PutObject", "DeleteObject"})
 
 
@@ -145,7 +138,7 @@ def _translate_botocore_error(error: BotoCoreError, call: StateBucketCall) -> St
         return StateBucketError(
             f"{call} was not sent, because the bucket or the key is not a valid name. Check the names."
         )
-    if isinstance(error, _NETWORK_ERRORS):
+    if isinstance(error, NETWORK_ERRORS):
         return StateError(
             f"{call} ({call.action}) got no response: {reason}. Check the network and the endpoint, "
             f"then run again. {call.side_effect_note}"

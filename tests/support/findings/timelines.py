@@ -9,7 +9,7 @@ from typing import Any
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import NotComparedCause, Outcome, StateOrigin
+from driftwarden.core.model import NotComparedCause, Outcome, SeverityLevel, StateOrigin
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
@@ -20,7 +20,7 @@ from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
-from driftwarden.notifications.saving import record_messages
+from driftwarden.notifications.saving import record_authors
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
@@ -117,7 +117,7 @@ class ScanTimeline:
         news = [pair for pair in updates if pair[0].change != "unchanged"]
         history = record_updates(history, news, {update.id for update in decision.held})
         history = history.model_copy(
-            update={"sent": record_messages(history.sent, sent, without_message, now)}
+            update={"sent": record_authors(history.sent, sent, without_message, now, list(SeverityLevel))}
         )
         self.history = FindingHistory.parse(history.to_json_bytes())
         return alert

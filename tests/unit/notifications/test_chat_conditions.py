@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.findings.model.facts import AccountRecord
 from driftwarden.findings.model.sent import SentAlert, SentRecord
-from driftwarden.notifications.causes import DAILY, Hold, Route, Update
+from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.delivery import deliver
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
@@ -19,7 +19,6 @@ from driftwarden.notifications.update_builder import get_notice_id
 from driftwarden.notifications.updates import list_updates
 from tests.support.notifications.builders import (
     DESTROYED,
-    EARLIER,
     HIGH,
     ID,
     NOTICE,
@@ -34,8 +33,9 @@ from tests.support.notifications.builders import (
 from tests.support.notifications.memory_sender import MemorySender
 
 LISTED: Final = Situation(now=NOW, routes=(Route.CHAT, Route.TOPIC))
+EVERY_SCAN: Final = replace(LISTED, settings=AlertSettings(every_scan=True))
 IN_CHAT: Final = make_update(route=Route.CHAT)
-OVERDUE: Final = make_update("unchanged", reminder_period=DAILY, alert_record=make_sent(at=ago(days=2)))
+OPEN: Final = make_update("unchanged", alert_record=make_sent(at=ago(days=2)))
 NOTICE_ID: Final = get_notice_id(NOTICE)
 
 
@@ -44,10 +44,8 @@ NOTICE_ID: Final = get_notice_id(NOTICE)
     [
         pytest.param({}, NOW, [False, False], id="unsent"),
         pytest.param({NOTICE_ID: make_sent()}, NOW, [False, False], id="recent"),
-        pytest.param(
-            {NOTICE_ID: OVERDUE.alert_record, ID: OVERDUE.alert_record}, NOW, [True, False], id="old"
-        ),
-        pytest.param({NOTICE_ID: OVERDUE.alert_record}, "", [False, False], id="no time"),
+        pytest.param({NOTICE_ID: OPEN.alert_record, ID: OPEN.alert_record}, NOW, [True, False], id="old"),
+        pytest.param({NOTICE_ID: OPEN.alert_record}, "", [False, False], id="no time"),
     ],
 )
 def test_chat_skips_only_old_notices(on_topic: dict[str, SentAlert], now: str, covered: list[bool]) -> None:
@@ -59,30 +57,17 @@ def test_chat_skips_only_old_notices(on_topic: dict[str, SentAlert], now: str, c
 
 DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "turned off": ([IN_CHAT], SentRecord(), Situation(now=NOW), "silent"),
-    "reminder": ([OVERDUE], SentRecord(), LISTED, "chat unchanged, topic unchanged"),
-    "chat was reminded": (
-        [OVERDUE],
-        SentRecord(chat_reminders={"": {"86400": EARLIER}}),
-        LISTED,
-        "topic unchanged",
-    ),
-    "chat missed the reminder": (
-        [OVERDUE],
-        SentRecord(reminders={"": {"86400": EARLIER}}, chat_reminders={"": {}}),
-        LISTED,
-        "chat unchanged",
-    ),
-    "both were reminded": ([OVERDUE], SentRecord(reminders={"": {"86400": EARLIER}}), LISTED, ""),
+    "reminder": ([OPEN], SentRecord(), EVERY_SCAN, "chat unchanged, topic unchanged"),
     "news replaces only its own reminder": (
-        [IN_CHAT, OVERDUE, replace(OVERDUE, id="other")],
+        [IN_CHAT, OPEN, replace(OPEN, id="other")],
         SentRecord(),
-        LISTED,
+        EVERY_SCAN,
         "chat new, chat unchanged, topic unchanged, topic unchanged",
     ),
     "news only for chat": (
-        [replace(IN_CHAT, hold=Hold.DEPLOY), OVERDUE],
+        [replace(IN_CHAT, hold=Hold.DEPLOY), OPEN],
         SentRecord(),
-        replace(LISTED, settings=AlertSettings(every_scan=True)),
+        EVERY_SCAN,
         "chat new, topic unchanged",
     ),
 }
@@ -103,9 +88,6 @@ def test_decision(updates: list[Update], sent: SentRecord, situation: Situation,
         ([IN_CHAT, make_update()], (), "alerts"),
         ([IN_CHAT], (), "chat"),
         ([IN_CHAT], ("chat",), "problem"),
-        ([OVERDUE], ("chat",), "reminders chat_reminders problem"),
-        ([OVERDUE], (), "reminders"),
-        ([OVERDUE], ("topic",), "chat_reminders"),
         ([replace(IN_CHAT, cause=DESTROYED, needs_no_message=True)], (), "chat"),
     ],
 )
@@ -115,11 +97,7 @@ def test_recorded_fields(updates: list[Update], failing: tuple[str, ...], expect
     record = deliver(
         sender.store(make_history(make_finding(HIGH))), updates, LISTED, sender.context
     ).sender_record.record
-    names = [
-        name
-        for name in ("alerts", "chat", "reminders", "chat_reminders", "known_authors")
-        if getattr(record.sent, name)
-    ]
+    names = [name for name in ("alerts", "chat", "known_authors") if getattr(record.sent, name)]
     assert " ".join(names + ["problem"] * len(record.problems)) == expected
 
 
@@ -134,12 +112,3 @@ def test_topic_needs_a_subscriber_without_chat() -> None:
     outcome = deliver(stored, list_updates(stored.record, NOW), LISTED, sender.context)
     assert outcome.lacks_subscriber
     assert not outcome.unsent
-
-
-def test_chat_is_reminded_once_while_the_topic_fails() -> None:
-    sender = MemorySender(Route.CHAT)
-    sender.failing = ("topic",)
-    stored = sender.store(make_history(make_finding(HIGH)))
-    for _ in range(2):
-        stored = deliver(stored, [OVERDUE], LISTED, sender.context).sender_record
-    assert [request["TopicArn"] for request in sender.published] == [sender.context.topics[Route.CHAT]]

@@ -8,11 +8,12 @@ from unittest.mock import Mock
 
 import pytest
 
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.findings.model.facts import AccountRecord
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.sent import SentRecord
 from driftwarden.notifications.alert.build import build_alert_document
-from driftwarden.notifications.causes import DAILY, WEEKLY, Change, Hold, Route, Update
+from driftwarden.notifications.causes import Change, Hold, Route, Update
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.policy import decide
@@ -134,12 +135,6 @@ def test_end_is_sent_only_from_a_stored_history(situation: Situation, is_saved: 
         pytest.param(CLAIMED, [], 1, id="the claim is released"),
         pytest.param(SentRecord(), [make_update(cause=TAG, needs_no_message=True)], 1, id="silent update"),
         pytest.param(SentRecord(), [make_update(hold=Hold.DEPLOY)], 0, id="held update"),
-        pytest.param(
-            SentRecord(),
-            [make_update("unchanged", reminder_period=WEEKLY, alert_record=make_sent(at=ago(days=8)))],
-            1,
-            id="a reminder changes no history",
-        ),
     ],
 )
 def test_writes(sent: SentRecord, updates: list[Update], writes: int) -> None:
@@ -182,8 +177,10 @@ def test_message_about_thousands_of_stacks_loads_few_reports(change: Change) -> 
     history = sender.store(make_history(make_finding(HIGH), updated_at=NOW, scan_id="scan"))
     load_report = Mock(return_value=None)
     context = replace(sender.context, load_history=lambda _: history, load_report=load_report)
-    update = make_update(change, reminder_period=DAILY, alert_record=make_sent(at=ago(days=2)))
+    update = make_update(change)
     updates = [replace(update, stack=replace(A, name=f"Shop{number}")) for number in range(3_000)]
-    (message,) = decide(updates, SentRecord(), FLEET).messages
+    (message,) = decide(
+        updates, SentRecord(), replace(FLEET, settings=AlertSettings(every_scan=True))
+    ).messages
     assert build_alert_document(message, AccountRecord(), context).stack_count == 3_000
     assert 0 < load_report.call_count < 70

@@ -19,7 +19,6 @@ from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.causes import ENDED_PROBLEM, Cause, Route, Update
 from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.situation import DAY
 from driftwarden.reports.document import Notice, ScanFailure, ScanReport
 from tests.support.findings.scans import (
     DEPLOYING,
@@ -291,12 +290,11 @@ def test_other_updates_are_counted(change: Any, counts: str) -> None:
     [
         ([NEW], {}, "", 0),
         ([NEW], {"grouping": "cause"}, "", 0),
-        ([NEW], {"interval": DAY}, "", 0),
         ([NEW], {"grouping": "inventory"}, "Driftwarden now watches", 3),
         ([PROBLEM], {"grouping": "inventory"}, "Driftwarden now watches", 1),
         ([NEW], {"grouping": "overflow"}, f"Account {A.account} has more than", 1),
         ([PROBLEM], {"grouping": "overflow"}, "", 0),
-        ([NEW], {"grouping": "reminder", "interval": DAY}, "Daily reminder. Still open: 1 high.", 1),
+        ([NEW], {"grouping": "reminder"}, "Reminder. Still open: 1 high.", 1),
     ],
 )
 def test_introduction(

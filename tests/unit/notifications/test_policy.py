@@ -24,8 +24,8 @@ from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import DeliveryPlan, decide
 from driftwarden.notifications.recording import record_updates
-from driftwarden.notifications.saving import record_messages
-from driftwarden.notifications.situation import DAY, WEEK, Situation
+from driftwarden.notifications.saving import record_authors, record_messages
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import Notice, ScanReport
@@ -38,6 +38,7 @@ from tests.support.reports.fixtures import make_scan_metadata
 R = TypeVar("R", bound=FactRecord)
 
 MINUTE: Final = timedelta(minutes=1)
+WEEK: Final = timedelta(days=7)
 STACKS: Final = {name: StackId("111122223333", "us-east-1", name) for name in "AB"}
 
 
@@ -98,7 +99,7 @@ CASES: Final[dict[str, list[Step]]] = {
         Step({"A": MEDIUM}),
         Step({"A": HIGH}, ["topic: A raised high"]),
         Step({"A": change_difference(HIGH, live=90)}, ["digest: A changed high"]),
-        Step({"A": CLEAN}, ["topic: A ended high"]),
+        Step({"A": CLEAN}, ["digest: A ended high"]),
         Step({"A": CLEAN}),
     ],
     "stacks with one cause share a message": [
@@ -115,35 +116,23 @@ CASES: Final[dict[str, list[Step]]] = {
         Step({"A": CLOSED_URL}, ["topic: A transient critical"]),
         Step({"A": CLOSED_URL}),
     ],
-    "a tag that spreads is in the digest, and so is its end there": [
+    "a tag that spreads is in the digest, and so are its ends": [
         Step({"A": TAG}, ["topic: A new low"]),
         Step({"B": TAG}, ["digest: B new low"]),
-        Step({"A": CLEAN}, ["topic: A ended low"]),
+        Step({"A": CLEAN}, ["digest: A ended low"]),
         Step({}, [], WEEK),
         Step({"B": CLEAN}, ["digest: B ended low"]),
     ],
-    "stacks that can no longer be listed are reminded of daily, and cleared": [
+    "stacks that can no longer be listed alert once, and are cleared": [
         Step({}, ["topic cause: fleet new high"], problems=[LOST_REGION]),
-        Step({}, [], 23 * HOUR, problems=[LOST_REGION]),
-        Step({}, ["topic reminder: fleet unchanged high"], problems=[LOST_REGION]),
+        Step({}, [], WEEK, problems=[LOST_REGION]),
         Step({}, ["topic cause: fleet ended high"]),
         Step({}),
     ],
-    "a failed scan is reminded of daily, and cleared": [
+    "a failed scan alerts once, and is cleared": [
         Step({"A": FAILED}, ["topic: A new high"]),
-        Step({"A": FAILED}, [], 23 * HOUR),
-        Step({"A": FAILED}, ["topic reminder: A unchanged high"]),
+        Step({"A": FAILED}, [], WEEK),
         Step({"A": CLEAN}, ["topic: A ended high"]),
-    ],
-    "a region that was never readable is reminded of weekly": [
-        Step({}, ["topic cause: fleet new medium"], problems=[NEW_REGION]),
-        Step({}, [], 6 * DAY, problems=[NEW_REGION]),
-        Step({}, ["topic reminder: fleet unchanged medium"], DAY, problems=[NEW_REGION]),
-    ],
-    "an unreadable resource is reminded of weekly": [
-        Step({"A": UNREAD}, ["topic: A new high"]),
-        Step({"A": UNREAD}, [], 6 * DAY),
-        Step({"A": UNREAD}, ["topic reminder: A unchanged high"], DAY),
     ],
     "a deleted stack has one message": [
         Step({"A": MEDIUM}, ["topic: A new medium"]),
@@ -327,9 +316,9 @@ def test_decision(steps: list[Step]) -> None:
                 name: record_decision(old, old.stack_id, decision) for name, old in histories.items()
             }
             state = record_decision(state, None, decision)
-            sent = record_messages(
-                state.sent, decision.messages, [*decision.silent, *decision.deferred], now, is_fleet=True
-            )
+            quiet = [*decision.silent, *decision.deferred]
+            sent = record_authors(state.sent, decision.messages, quiet, now, list(SeverityLevel))
+            sent = record_messages(sent, decision.messages, now)
             state = state.model_copy(update={"sent": sent})
 
 

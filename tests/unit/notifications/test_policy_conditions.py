@@ -3,21 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
 from typing import Final
 
 import pytest
 
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.findings.model.sent import SentRecord
-from driftwarden.notifications import reminders
-from driftwarden.notifications.causes import DAILY, WEEKLY, Hold, Route, Update, compute_id
+from driftwarden.notifications.causes import Hold, Route, Update, compute_id
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.policy import decide
-from driftwarden.notifications.reminders import find_due_reminders
-from driftwarden.notifications.saving import record_messages
-from driftwarden.notifications.situation import DAY, WEEK, Situation
+from driftwarden.notifications.saving import record_authors
+from driftwarden.notifications.situation import Situation
 from tests.support.notifications.builders import (
     DESTROYED,
     DRIFT,
@@ -53,23 +50,23 @@ TAG_END: Final = make_update("ended", ENDED_TAG, changes=TAG_DELETION)
 DELETION: Final = make_update("notice", DESTROYED)
 RULE_CHANGE: Final = make_update("notice", stack=None)
 NO_ROLE: Final = make_update(cause=DRIFT._replace(rule="RoleNotAssumed"))
+OUTAGE: Final = make_update(cause=DRIFT._replace(rule="AwsUnavailable"))
 INITIAL: Final = make_update(is_from_first_scan=True)
 HELD: Final = make_update(hold=Hold.DEPLOY)
-OPEN: Final = make_update("unchanged", reminder_period=DAILY)
-OVERDUE: Final = replace(OPEN, alert_record=make_sent(at=ago(days=2)))
+OPEN: Final = make_update("unchanged")
 
 EMPTY: Final = SentRecord()
-KNOWN_TAG: Final = record_messages(EMPTY, [Message(Route.TOPIC, "", "", [NEW_TAG])], [], NOW, is_fleet=True)
+KNOWN_TAG: Final = record_authors(EMPTY, [Message(Route.TOPIC, "", "", [NEW_TAG])], [], NOW, [LOW])
 JUST_SENT: Final = SentRecord(recent_causes={compute_id(*DRIFT): NOW})
 MANY_NOTICES: Final = SentRecord(notice_times=10 * [NOW])
 
 RUN: Final = Situation(now=NOW, fleet="shops")
 EVENT: Final = replace(RUN, is_run=False)
-LISTED: Final = replace(RUN, fleet="")
 EVERY_SCAN: Final = replace(RUN, settings=AlertSettings(every_scan=True))
 FIRST_RUN: Final = replace(RUN, initial_stacks={A: ""})
 SHORT_LIVED: Final = replace(RUN, short_lived=[A])
 WITH_ACCOUNT: Final = replace(RUN, has_account_record=True)
+OUTAGE_ON_EVERY_SCAN: Final = replace(EVERY_SCAN, has_account_record=True)
 
 CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "missing route": ([replace(NEW, route=Route.URGENT, needs_no_message=True)], EMPTY, RUN, ""),
@@ -86,6 +83,14 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "long-lived stack": ([DELETION], EMPTY, RUN, "notice"),
     "role of an account": ([NO_ROLE], EMPTY, WITH_ACCOUNT, "silent account"),
     "role without an account record": ([NO_ROLE], EMPTY, RUN, "new"),
+    "outage of an account": ([OUTAGE], EMPTY, WITH_ACCOUNT, "silent account"),
+    "outage with every-scan": ([OUTAGE], EMPTY, OUTAGE_ON_EVERY_SCAN, "new"),
+    "page of an outage with every-scan": (
+        [replace(OUTAGE, route=Route.URGENT)],
+        EMPTY,
+        replace(OUTAGE_ON_EVERY_SCAN, routes=(Route.TOPIC, Route.URGENT)),
+        "silent account",
+    ),
     "drift in an account": ([NEW], EMPTY, WITH_ACCOUNT, "new"),
     "tag spreads": ([NEW_TAG], KNOWN_TAG, RUN, "digest"),
     "tag of another owner": ([replace(NEW_TAG, owner="team")], KNOWN_TAG, RUN, "new"),
@@ -98,8 +103,8 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
         FIRST_RUN,
         "inventory new",
     ),
-    "alerted tag ends": ([TAG_END], KNOWN_TAG, RUN, "ended"),
-    "alerted tag ends after an event": ([TAG_END], KNOWN_TAG, EVENT, "ended"),
+    "alerted tag ends": ([TAG_END], KNOWN_TAG, RUN, "digest"),
+    "alerted tag ends after an event": ([TAG_END], KNOWN_TAG, EVENT, "digest"),
     "deploy": ([HELD], EMPTY, RUN, "DEPLOY"),
     "deploy with every-scan": ([HELD, OPEN], EMPTY, EVERY_SCAN, "new"),
     "unchecked with every-scan": ([replace(NEW, hold=Hold.UNCHECKED)], EMPTY, EVERY_SCAN, "UNCHECKED"),
@@ -120,49 +125,33 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "edit during the first run": ([NEW], EMPTY, FIRST_RUN, "new"),
     "deletion during the first run": ([DELETION], EMPTY, FIRST_RUN, "notice"),
     "two owners": ([NEW, replace(NEW, stack=B, owner="team")], EMPTY, RUN, "new, new"),
-    "recently sent": ([OPEN], EMPTY, RUN, ""),
-    "reminder of a fleet": ([NEW, OVERDUE], EMPTY, RUN, "new, reminder unchanged 1d"),
-    "reminder of a listed stack": ([NEW, OVERDUE], EMPTY, LISTED, "new unchanged 1d"),
+    "unchanged": ([OPEN], EMPTY, RUN, ""),
+    "reminder of a fleet": ([NEW, OPEN], EMPTY, EVERY_SCAN, "new, reminder unchanged"),
+    "reminder of a listed stack": ([NEW, OPEN], EMPTY, replace(EVERY_SCAN, fleet=""), "new unchanged"),
     "reminder beside a problem": (
-        [replace(NEW, item=make_problem()), OVERDUE],
+        [replace(NEW, item=make_problem()), OPEN],
         EMPTY,
-        LISTED,
-        "new, unchanged 1d",
-    ),
-    "daily reminder omits weekly problems": (
-        [OVERDUE, replace(OVERDUE, reminder_period=WEEKLY)],
-        EMPTY,
-        RUN,
-        "reminder unchanged 1d",
-    ),
-    "no reminder of a finding": ([replace(OVERDUE, reminder_period="")], EMPTY, RUN, ""),
-    "weekly with every-scan": (
-        [replace(OPEN, reminder_period=WEEKLY)],
-        EMPTY,
-        EVERY_SCAN,
-        "reminder unchanged 0d",
+        replace(EVERY_SCAN, fleet=""),
+        "new, unchanged",
     ),
     "inventory with every-scan": (
-        [replace(OPEN, reminder_period=WEEKLY, alert_record=make_sent(grouping="inventory"))],
+        [replace(OPEN, alert_record=make_sent(grouping="inventory"))],
         EMPTY,
         EVERY_SCAN,
         "",
     ),
-    "no reminder after an event": ([OVERDUE], EMPTY, replace(LISTED, is_run=False), ""),
     "every-scan after a fleet's event": ([OPEN], EMPTY, replace(EVERY_SCAN, is_run=False), ""),
     "every-scan after a listed stack's event": (
         [OPEN],
         EMPTY,
         replace(EVERY_SCAN, is_run=False, fleet=""),
-        "unchanged 0d",
+        "unchanged",
     ),
 }
 
 
 def format_message(message: Message) -> str:
     words: list[str] = [message.grouping, *(update.change for update in message.updates)]
-    if message.interval is not None:
-        words.append(f"{message.interval.days}d")
     return " ".join(words).strip()
 
 
@@ -179,23 +168,6 @@ def test_decision(updates: list[Update], sent: SentRecord, situation: Situation,
 @pytest.mark.parametrize(
     ("update", "is_open"), [(NO_ROLE, False), (replace(NEW, needs_no_message=True), True)]
 )
-def test_only_the_account_reminds_of_its_role(update: Update, is_open: bool) -> None:
+def test_only_the_account_announces_the_end_of_its_outage(update: Update, is_open: bool) -> None:
     (silent,) = decide([update], EMPTY, WITH_ACCOUNT).silent
     assert silent.alert_record.is_open is is_open
-
-
-@pytest.mark.parametrize(
-    ("period", "last_interval", "last_at", "is_due"),
-    [
-        pytest.param(DAILY, DAY, ago(hours=23), False, id="too early"),
-        pytest.param(DAILY, DAY, ago(hours=23.6), True, id="the run starts a little early"),
-        pytest.param(WEEKLY, WEEK, ago(days=2), False, id="weekly after weekly"),
-        pytest.param(WEEKLY, DAY, ago(days=2), True, id="weekly after daily"),
-        pytest.param(WEEKLY, DAY, EARLIER, False, id="one a day"),
-        pytest.param(reminders.EVERY_SCAN, DAY, ago(hours=-1), True, id="every scan"),
-    ],
-)
-def test_time_between_reminders(period: str, last_interval: timedelta, last_at: str, is_due: bool) -> None:
-    sent = SentRecord(reminders={"": {str(int(last_interval.total_seconds())): last_at}})
-    due = find_due_reminders([("", period, ago(days=30))], sent, RUN)
-    assert bool(due) is is_due

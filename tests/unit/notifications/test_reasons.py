@@ -51,7 +51,7 @@ REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
     "failed scan": (
         make_finding(HIGH, logical_id=SCAN_FAILURE_ID, type=""),
         SENT,
-        f"{ALERTED} It is in the daily reminder.",
+        f"{ALERTED} The digest lists it daily.",
     ),
     "queued": (
         OPEN,

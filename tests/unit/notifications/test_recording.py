@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
-from typing import Any, Final
+from typing import Final
 
 import pytest
 
@@ -14,7 +13,6 @@ from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.recording import record_updates
 from driftwarden.notifications.saving import record_messages
-from driftwarden.notifications.situation import DAY
 from driftwarden.notifications.update_builder import get_notice_id
 from tests.support.notifications.builders import (
     EARLIER,
@@ -66,56 +64,23 @@ def test_last_revision_of_each_stored_finding_is_recorded() -> None:
     assert after.sent.alerts == {ID: make_sent(revision=2, grouping="cause")}
 
 
-def make_message(*updates: Update, **fields: Any) -> Message:
-    return Message(Route.TOPIC, "", "", list(updates), **fields)
+def make_message(*updates: Update) -> Message:
+    return Message(Route.TOPIC, "", "", list(updates))
 
 
 NEW_TAG: Final = make_update(cause=TAG)
 
-# A message or a silent update, a field of `SentRecord`, and its value before and after.
-FIELDS: Final[dict[str, tuple[Message | Update, str, object, object]]] = {
-    "no reminder": (make_message(), "reminders", {}, {}),
-    "every scan": (make_message(interval=timedelta(0)), "reminders", {}, {"": {"0": NOW}}),
-    "a reminder replaces shorter ones": (
-        make_message(interval=DAY),
-        "reminders",
-        {"": {"60": EARLIER, "604800": EARLIER}},
-        {"": {"86400": NOW, "604800": EARLIER}},
-    ),
+# A message, a field of `SentRecord`, and its value before and after.
+FIELDS: Final[dict[str, tuple[Message, str, object, object]]] = {
     "sent cause": (make_message(NEW_TAG), "recent_causes", {"old": EARLIER}, {compute_id(*TAG): NOW}),
     "reminded cause": (make_message(make_update("unchanged")), "recent_causes", {"a": NOW}, {"a": NOW}),
     "notice of a file": (make_message(make_update("notice", stack=None)), "notice_times", [EARLIER], [NOW]),
     "notice of a stack": (make_message(make_update("notice")), "notice_times", [NOW], [NOW]),
     "problem of a fleet": (make_message(make_update(stack=None)), "notice_times", [], []),
-    "silent cause": (NEW_TAG, "recent_causes", {}, {}),
 }
 
 
 @pytest.mark.parametrize(("item", "name", "before", "after"), FIELDS.values(), ids=FIELDS)
-def test_field(item: Message | Update, name: str, before: object, after: object) -> None:
+def test_field(item: Message, name: str, before: object, after: object) -> None:
     sent = SentRecord().model_copy(update={name: before})
-    if isinstance(item, Message):
-        sent = record_messages(sent, [item], [], NOW)
-    else:
-        sent = record_messages(sent, [], [item], NOW)
-    assert getattr(sent, name) == after
-
-
-REMINDER: Final = make_message(interval=DAY)
-
-
-@pytest.mark.parametrize(
-    ("received", "failed", "expected"),
-    [
-        pytest.param([make_message()], [], {"": {"86400": EARLIER}}, id="news"),
-        pytest.param(
-            [REMINDER], [replace(REMINDER, route=Route.CHAT)], {"": {"86400": EARLIER}}, id="chat fails again"
-        ),
-        pytest.param([replace(REMINDER, route=Route.CHAT)], [], {}, id="chat catches up"),
-    ],
-)
-def test_missed_reminder_stays_due_until_chat_has_it(
-    received: list[Message], failed: list[Message], expected: dict[str, dict[str, str]]
-) -> None:
-    sent = SentRecord(chat_reminders={"": {"86400": EARLIER}})
-    assert record_messages(sent, received, [], NOW, failed).chat_reminders == expected
+    assert getattr(record_messages(sent, [item], NOW), name) == after

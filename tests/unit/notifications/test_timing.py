@@ -20,7 +20,7 @@ from driftwarden.findings.tracking.revisions import add_end, add_value
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
-from driftwarden.notifications.saving import record_messages
+from driftwarden.notifications.saving import record_authors
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import Notice
@@ -65,6 +65,19 @@ def ruled(step: Edit) -> Edit:
     return replace(step, rule_roles=("Tool",))
 
 
+def by_service(**fields: Any) -> Edit:
+    fields = {"certainty": "exact", **fields}
+    writer = Writer(key="service/fsx", person="fsx", is_service=True, **fields)
+    return replace(edit(), author=Author(state=AuthorState.UNCONFIRMED, identities=(writer,)))
+
+
+def with_service(step: Edit) -> Edit:
+    assert step.author
+    assert SERVICE.author
+    identities = (*SERVICE.author.identities, *step.author.identities)
+    return replace(step, author=replace(step.author, identities=identities))
+
+
 def end(state: str) -> Edit:
     return Edit(revision=0, end=state, level=MEDIUM, seen_at=NOW)
 
@@ -72,6 +85,7 @@ def end(state: str) -> Edit:
 TOOL = edit("Tool")
 OTHER = edit("Other")
 UNKNOWN = edit()
+SERVICE = by_service()
 EXPOSURE = edit("Tool", level=CRITICAL)
 DEPLOY = end("overwritten")
 REVERT = end("reverted")
@@ -133,7 +147,7 @@ class Sender:
         for stack, history in self.histories.items():
             own = [pair for pair in recorded if pair[0].stack == stack]
             self.histories[stack] = record_updates(history, own, (), has_chat=Route.CHAT in routes)
-        self.sent = record_messages(self.sent, messages, quiet, now, is_fleet=bool(self.situation.fleet))
+        self.sent = record_authors(self.sent, messages, quiet, now, list(SeverityLevel))
         return "+".join(
             ["alert"] * len(alerted) + ["digest"] * len(decision.deferred) + ["wait"] * len(decision.held)
         )
@@ -159,28 +173,62 @@ SEQUENCES = {
     "one of two writers is new": ([TOOL, edit("Tool", "Other"), OTHER], "alert alert digest"),
     "unread records": ([TOOL, edit("Tool", has_gaps=True)], "alert alert"),
     "alternating severity": ([TOOL, high(TOOL), TOOL, high(TOOL)], "alert alert digest digest"),
-    "own undo": ([TOOL, undo(TOOL), TOOL, undo(TOOL)], "alert alert digest digest"),
-    "end after a digest": ([TOOL, TOOL, DEPLOY], "alert digest alert"),
-    "deploy": ([TOOL, DEPLOY, TOOL, TOOL, DEPLOY], "alert alert digest digest digest"),
-    "revert": ([TOOL, REVERT, TOOL], "alert alert alert"),
-    "revert in a digest": ([TOOL, DEPLOY, TOOL, REVERT, TOOL], "alert alert digest digest alert"),
-    "another author's undo": ([TOOL, DEPLOY, TOOL, undo(OTHER), TOOL], "alert alert digest alert alert"),
-    "undo and then a value": ([TOOL, undo(OTHER), OTHER], "alert alert alert"),
+    "own undo": ([TOOL, undo(TOOL), TOOL, undo(TOOL)], "alert digest digest digest"),
+    "deploy": ([TOOL, DEPLOY, TOOL, TOOL, DEPLOY], "alert digest digest digest digest"),
+    "revert": ([TOOL, REVERT, TOOL], "alert digest alert"),
+    "another author's undo": ([TOOL, undo(OTHER), TOOL], "alert digest alert"),
+    "undo and then a value": ([TOOL, undo(OTHER), OTHER], "alert digest alert"),
+    "undo that cannot wait for its author": (
+        [TOOL, undo(late(UNKNOWN, can_wait=False)), TOOL],
+        "alert digest alert",
+    ),
+    "end of a critical finding": ([EXPOSURE, replace(DEPLOY, level=CRITICAL)], "alert alert"),
+    "undo under a rule": ([ruled(OTHER), ruled(undo(OTHER))], "alert alert"),
+    "own undo at high": ([high(TOOL), high(undo(TOOL))], "alert digest"),
+    "revert at high": ([high(TOOL), high(REVERT)], "alert digest"),
+    "another author's undo at high": (2 * [high(TOOL), high(undo(OTHER))], "alert alert alert alert"),
+    "unknown author's undo at high": ([high(TOOL), high(undo(UNKNOWN))], "alert alert"),
+    "pending undo at high": ([high(TOOL), high(undo(late(UNKNOWN)))], "alert wait"),
+    "pending own undo at high": ([high(TOOL), high(undo(late(edit("Tool", "Other"))))], "alert wait"),
+    "another author's pending undo at high": ([high(TOOL), high(undo(late(OTHER)))], "alert alert"),
+    "undo at high that cannot wait": (
+        [high(TOOL), high(undo(late(UNKNOWN, can_wait=False)))],
+        "alert alert",
+    ),
+    "service": ([high(SERVICE), high(undo(SERVICE)), high(TOOL)], "digest digest alert"),
+    "service at critical": ([replace(SERVICE, level=CRITICAL)], "alert"),
+    "service under a rule": ([ruled(SERVICE)], "alert"),
+    "service beside a new author": ([with_service(TOOL), with_service(TOOL)], "alert digest"),
+    "service with unread records": ([late(with_service(edit(has_gaps=True)))], "alert"),
+    "service is no known author": ([ruled(SERVICE), late(UNKNOWN)], "alert alert"),
+    "pending write of a service": ([late(SERVICE)], "wait"),
+    "service's write that cannot wait": ([late(SERVICE, can_wait=False)], "digest"),
+    "service's undo that cannot wait": (
+        [high(TOOL), high(undo(late(SERVICE, can_wait=False)))],
+        "alert digest",
+    ),
+    "service's other operation": ([late(by_service(certainty="resource only"))], "alert"),
+    "service's change event": (
+        [late(by_service(certainty="resource only", is_from_change_event=True))],
+        "wait",
+    ),
+    "undo of a service's write at high": ([high(SERVICE), high(undo(OTHER))], "digest alert"),
     "overwrite at high": ([high(TOOL), high(OTHER), high(OTHER), high(TOOL)], "alert alert digest alert"),
     "milder overwrite of a high value": ([high(TOOL), OTHER, high(TOOL)], "alert alert alert"),
     "another author after a deploy": (
         [high(TOOL), high(DEPLOY), high(OTHER), high(TOOL)],
-        "alert alert alert digest",
+        "alert digest alert digest",
     ),
-    "acceptance": ([TOOL, DEPLOY, TOOL, ACCEPT], "alert alert digest digest"),
-    "acceptance at high": (list(map(high, [TOOL, DEPLOY, TOOL, ACCEPT])), "alert alert digest alert"),
+    "acceptance after an alert": ([TOOL, TOOL, ACCEPT], "alert digest alert"),
+    "acceptance": ([TOOL, DEPLOY, TOOL, ACCEPT], "alert digest digest digest"),
+    "acceptance at high": (list(map(high, [TOOL, DEPLOY, TOOL, ACCEPT])), "alert digest digest alert"),
     "pending first author": ([late(UNKNOWN), late(UNKNOWN)], "alert wait"),
     "pending is not unknown": ([UNKNOWN, late(UNKNOWN, can_wait=False)], "alert alert"),
     "pending known author": ([TOOL, late(TOOL)], "alert wait"),
     "pending with a bystander": ([TOOL, late(edit("Tool", "Other"))], "alert wait"),
     "pending new author": ([TOOL, late(OTHER)], "alert alert"),
     "pending at another severity": ([TOOL, high(late(UNKNOWN))], "alert alert"),
-    "pending undo": ([TOOL, undo(late(UNKNOWN))], "alert alert"),
+    "pending undo": ([TOOL, undo(late(UNKNOWN))], "alert wait"),
 }
 
 
@@ -207,8 +255,32 @@ def test_digest_below(level: SeverityLevel, steps: list[Edit], outcomes: str) ->
     "situation",
     [{"manual_stacks": {A}}, {"settings": AlertSettings(every_scan=True)}, {"is_saved": False}],
 )
-def test_known_author_still_alerts(situation: dict[str, Any]) -> None:
-    assert Sender(**situation).scan(TOOL, TOOL) == "alert alert"
+def test_known_author_and_service_still_alert(situation: dict[str, Any]) -> None:
+    assert Sender(**situation).scan(TOOL, TOOL, SERVICE) == "alert alert alert"
+
+
+def test_scan_that_a_person_started_sends_an_end() -> None:
+    assert Sender(manual_stacks={A}).scan(TOOL, DEPLOY) == "alert alert"
+
+
+def test_end_that_is_not_fixed_is_sent() -> None:
+    sender = Sender()
+    sender.scan(TOOL)
+    assert sender.scan(end("removed"), remains_live=True) == "alert"
+
+
+def test_author_of_an_undo_that_alerted_is_new_to_setting_a_value() -> None:
+    sender = Sender(manual_stacks={A})
+    sender.scan(TOOL, undo(OTHER))
+    sender.situation = replace(sender.situation, manual_stacks=())
+    assert sender.scan(OTHER) == "alert"
+
+
+def test_no_alert_waits_after_a_late_author_turned_out_to_be_a_service() -> None:
+    sender = Sender()
+    sender.scan(late(UNKNOWN))
+    sender.confirm(1, SERVICE)
+    assert [sender.deliver(), sender.scan(late(UNKNOWN))] == ["", "alert"]
 
 
 def test_author_is_known_for_30_days_after_its_last_edit() -> None:
@@ -324,12 +396,23 @@ def test_author_is_learned_after_its_alert_unless_reverted(ending: Edit, outcome
     assert sender.scan(TOOL) == outcome
 
 
-@pytest.mark.parametrize(("author", "outcome"), [(TOOL, "digest"), (OTHER, "alert")])
-def test_undo_is_judged_after_its_alert(author: Edit, outcome: str) -> None:
+@pytest.mark.parametrize(
+    ("level", "author", "outcomes"),
+    [
+        (MEDIUM, TOOL, ["digest", "digest"]),
+        (MEDIUM, OTHER, ["digest", "alert"]),
+        (HIGH, TOOL, ["digest", "digest"]),
+        (HIGH, OTHER, ["alert", "alert"]),
+    ],
+)
+def test_waiting_undo_is_judged_by_its_final_author(
+    level: SeverityLevel, author: Edit, outcomes: list[str]
+) -> None:
     sender = Sender()
-    sender.scan(TOOL, undo(late(UNKNOWN)))
+    step = replace(TOOL, level=level)
+    sender.scan(step, replace(undo(late(UNKNOWN)), level=level))
     sender.confirm(2, author)
-    assert [sender.deliver(), sender.scan(TOOL)] == ["", outcome]
+    assert [sender.deliver(), sender.scan(step)] == outcomes
 
 
 @pytest.mark.parametrize(

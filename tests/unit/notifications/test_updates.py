@@ -13,7 +13,7 @@ from driftwarden.findings.model.facts import AccountRecord, FactRecord
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentAlert, SentRecord
-from driftwarden.notifications.causes import DAILY, WEEKLY, Route, Update
+from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.update_builder import describe_transient, get_notice_id
@@ -111,20 +111,6 @@ CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
 
 OLD: Final = make_sent(at=ago(days=1))
 FIELDS: Final[dict[str, tuple[FindingHistory, str, object]]] = {
-    "period of a finding": (make_history(OPEN, alert=SENT), "reminder_period", ""),
-    "period of a failed scan": (make_history(FAILURE, alert=SENT), "reminder_period", DAILY),
-    "period of an inventory": (
-        make_history(FAILURE, alert=make_sent(grouping="inventory")),
-        "reminder_period",
-        WEEKLY,
-    ),
-    "period of a gap": (make_history(GAP, alert=SENT), "reminder_period", WEEKLY),
-    "period of a problem": (make_history(make_problem(), alert=SENT), "reminder_period", WEEKLY),
-    "period of lost watch": (
-        make_history(make_problem(is_lost_watch=True), alert=SENT),
-        "reminder_period",
-        DAILY,
-    ),
     "time of a later alert": (make_history(OPEN, alert=make_sent(at=NOW)), "alert_record.at", NOW),
     "time without a value": (make_history(make_finding(), alert=OLD), "alert_record.at", OLD.at),
     "time beside held news": (

@@ -62,6 +62,8 @@ class Writer:
         person: The most specific name in the record. A caller can choose it.
         role: The caller's role as it is written for the stack (see `core/roles.py`), or "".
         is_tool: The role is not in a person's session, so it can be confirmed, and match a `by` rule.
+        is_service: An AWS service made the write for a resource of its own, as EMR does for a cluster.
+        is_from_change_event: Only a change event shows the write. Event history does not have it yet.
         certainty: See `ChangeActor`.
         is_earlier: The write did not set the live value. A later write may have copied from it.
     """
@@ -70,6 +72,8 @@ class Writer:
     person: str
     role: str = ""
     is_tool: bool = False
+    is_service: bool = False
+    is_from_change_event: bool = False
     tool: str = ""
     event: str = ""
     time: str = ""

@@ -112,9 +112,17 @@ class FactRecord(VersionedModel):
 
 
 class AccountRecord(FactRecord):
-    """The record that the listed stacks of one role share, so that its failure is one problem."""
+    """What the listed stacks of one role share, or without a role those of one account and region.
+
+    It has their outage as one problem (see `health/outage.py`), and in `sent` their authors below high.
+
+    Attributes:
+        failed_stacks: Each stack that has failed in the open outage, by `build_stack_path`. The value is the
+            time until which it counts as failing, or "" if it has recovered.
+    """
 
     schema_version: Literal[2] = 2
+    failed_stacks: dict[str, Timestamp | Literal[""]] = Field(default={})
 
 
 def _continue_problem(previous: Problem | None, found: Problem) -> Problem:

@@ -8,7 +8,7 @@ from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.findings.model.facts import FactRecord
-from driftwarden.findings.model.finding import FindingState, TrackedFinding, has_valid_keys
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding, has_valid_keys
 from driftwarden.findings.model.stored_finding import StoredTrackedFinding
 from driftwarden.reports.document import Notice, ScannerInfo
 
@@ -152,6 +152,11 @@ class FindingHistory(FactRecord, StackFieldsMixin):
     def find_suppressed(self, notice: Notice) -> TrackedFinding | None:
         """Return the accepted or ignored finding that a notice is about, if any."""
         return next((f for f in self.suppressed if f.fingerprint == notice.fingerprint), None)
+
+    def is_lost_watch(self, finding: TrackedFinding) -> bool:
+        """Return whether a finding is a failed scan, unless its fleet's first scan had already failed."""
+        sent = self.sent.alerts.get(finding.revisions.id)
+        return finding.logical_id == SCAN_FAILURE_ID and not (sent and sent.grouping == "inventory")
 
     def is_open_or_unsent(self, finding: TrackedFinding) -> bool:
         """Return whether a finding is open, or a subscriber or sink has not received its end."""

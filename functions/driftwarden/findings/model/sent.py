@@ -11,7 +11,6 @@ from driftwarden.reports.records import Record
 
 IN_DIGEST: Final = "digest"
 """The `SentAlert.grouping` of a change that was queued for the digest."""
-_ReminderTimes = dict[Annotated[str, Field(pattern=r"^\d{1,12}$")], Timestamp]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -89,7 +88,7 @@ class Incident(LenientModel):
 class SentRecord(LenientModel):
     """The alerts about the facts of one stored object.
 
-    The fields from `reminders` on concern all stacks of a fleet, so its stacks leave them empty.
+    The fields from `known_authors` on concern all stacks of a fleet, so its stacks leave them empty.
 
     Attributes:
         alerts: The last alert on the owner's or the shared topic, by the id of its subject.
@@ -97,8 +96,6 @@ class SentRecord(LenientModel):
         chat: The same for chat. None while it equals `alerts`, so a new channel gets no old alerts.
         incidents: The open incidents, by name. A fleet's stack has one only until the fleet has stored it.
         sinks: Fingerprint of the last delivered update, by sink name and finding key.
-        reminders: The time of the last reminder, by owner and by reminder interval in seconds.
-        chat_reminders: The same for chat, for the owners whose last reminder failed on either route.
         known_authors: When each author last edited, by scope (see `notifications/known_authors.py`).
         recent_causes: When each cause was last sent, for a few minutes.
         notice_times: When the messages of the last hour with notices about no stack were sent.
@@ -110,8 +107,6 @@ class SentRecord(LenientModel):
     chat: dict[str, Annotated[SentAlert, Record()]] | None = None
     incidents: dict[str, Incident] = Field(default={})
     sinks: dict[str, dict[str, str]] = Field(default={})
-    reminders: dict[str, _ReminderTimes] = Field(default={})
-    chat_reminders: dict[str, _ReminderTimes] = Field(default={})
     known_authors: dict[str, dict[str, Timestamp]] = Field(default={})
     recent_causes: dict[str, Timestamp] = Field(default={})
     notice_times: list[Timestamp] = Field(default=[])

@@ -9,14 +9,17 @@ from typing import Final, Generic, TypeVar
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import AccountRecord, FactRecord
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
-from driftwarden.reports.storage.keys import build_corrupt_prefix, build_history_key
+from driftwarden.reports.storage.keys import build_account_key, build_corrupt_prefix, build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
 
-_MAX_ATTEMPTS: Final = 5
+_MAX_ATTEMPTS: Final = 50
+"""A conflict means that another writer has succeeded, and many listed scanners can share one record."""
+_MAX_UNREAD_ATTEMPTS: Final = 5
+"""An object that conflicts but cannot be found is probably denied."""
 
 R = TypeVar("R", bound=FactRecord)
 
@@ -66,7 +69,7 @@ class StoredRecord(Generic[R]):
             PublishError: An S3 request failed, every attempt conflicted, or the object has a newer version.
         """
         stored = self
-        for _ in range(_MAX_ATTEMPTS):
+        for attempt in range(1, _MAX_ATTEMPTS + 1):
             record = stored.record
             if stored.error:
                 notice = preserve_invalid(self.bucket, self.key, stored.error, self.corrupt_prefix)
@@ -81,6 +84,8 @@ class StoredRecord(Generic[R]):
             if etag := put_if_unchanged(self.bucket, self.key, record.to_json_bytes(), stored.etag):
                 return replace(stored, record=record, etag=etag, error=None)
             stored = self.load()
+            if stored.etag is None and attempt >= _MAX_UNREAD_ATTEMPTS:
+                break
         raise PublishError(
             f"s3://{self.bucket.name}/{self.key} was not saved because every write conflicted. "
             "Check that the role has s3:GetObject on it."
@@ -107,6 +112,14 @@ def locate_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[Finding
         stack=stack.name, region=stack.region, source=stack.source, account=stack.account, findings=[]
     )
     return locate_record(bucket, build_history_key(stack), empty, build_corrupt_prefix(stack))
+
+
+def locate_account_record(
+    bucket: ReportBucket, stack: StackId, role_arn: str | None
+) -> StoredRecord[AccountRecord]:
+    """Return the empty record that a listed stack shares with others, without a request."""
+    key = build_account_key(stack, role_arn)
+    return locate_record(bucket, key, AccountRecord(), build_corrupt_prefix(stack))
 
 
 def load_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:

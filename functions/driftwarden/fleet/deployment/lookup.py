@@ -62,6 +62,7 @@ class StackScanTarget(ScanTarget):
     source: SourceKind = SourceKind.CDKD
     state_bucket: str
     state_prefix: str
+    role_arn: str | None = None
 
     @property
     def stack_id(self) -> StackId:

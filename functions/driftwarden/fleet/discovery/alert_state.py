@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Literal, Self
 
 from pydantic import Field
 
-from driftwarden.core.model import StackId
 from driftwarden.findings.model.facts import FactRecord
 from driftwarden.findings.storage.store import StoredRecord, locate_record
 from driftwarden.fleet.discovery.inventory import StackInventory
-from driftwarden.reports.storage.keys import build_fleet_key, build_stack_path, parse_stack_key
+from driftwarden.reports.storage.keys import build_fleet_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 
 
@@ -59,9 +57,3 @@ def locate_alert_state(bucket: ReportBucket, fleet: str) -> StoredRecord[AlertSt
     return locate_record(
         bucket, build_fleet_key(fleet, "alerts.json"), AlertState(), build_fleet_key(fleet, "replaced/")
     )
-
-
-def parse_stack_paths(paths: Iterable[str]) -> set[StackId]:
-    """Parse what `build_stack_path` formats, and skip anything else."""
-    stacks = (parse_stack_key(f"{path}.json", "") for path in paths)
-    return {stack for stack in stacks if stack}

@@ -109,7 +109,6 @@ class StackRow(LenientModel, StackFieldsMixin):
         destroyed_at: When a scan found the state deleted; the time of the last scan if none did.
         is_excluded: Whether an exclusion has stopped its scans. Only `driftwarden status` sets it.
         alert_due: Whether updates are waiting to be alerted.
-        alerted_at: The oldest alert of what is open, by its severity, or under `weekly` at any severity.
         is_logged: Whether the event log has all of the stack's events.
         used_rules: Ids of the rules that matched in the stack.
         etags: Identifies the stored objects that the row was built from; empty if it must not be reused.
@@ -141,7 +140,6 @@ class StackRow(LenientModel, StackFieldsMixin):
     state_uri: str = ""
     is_excluded: bool = False
     alert_due: bool = False
-    alerted_at: dict[str, str] = Field(default={})
     is_logged: bool = False
     used_rules: list[str] = Field(default=[])
     etags: str = ""

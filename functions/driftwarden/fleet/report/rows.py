@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
 from dataclasses import replace
 
 from driftwarden.core.finding_status import append_earlier_writers
@@ -12,7 +11,6 @@ from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory, LastScan
 from driftwarden.fleet.report.document import FindingRow, StackRow
-from driftwarden.notifications.causes import Update
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.display import format_suppression
 from driftwarden.reports.document import ScannerInfo
@@ -55,20 +53,10 @@ def build_row(history: FindingHistory) -> StackRow:
         interval_minutes=scanner.interval_minutes,
         state_uri=history.state_uri,
         alert_due=bool(history.sent.incidents) or any(update.is_due for update in updates),
-        alerted_at=_find_oldest_alerts(updates),
         used_rules=history.used_rules,
         # Without a stored `logged` field, nothing shows that the event log has the history's events.
         is_logged="logged" in history.model_fields_set and not history.pending_events,
     )
-
-
-def _find_oldest_alerts(updates: Iterable[Update]) -> dict[str, str]:
-    """Return the time of the oldest alert for each reminder period."""
-    alerts = [
-        (update.reminder_period, update.alert_record.at) for update in updates if update.reminder_period
-    ]
-    # The last pair of each period wins, so the oldest is sorted last.
-    return dict(sorted(alerts, reverse=True))
 
 
 def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:

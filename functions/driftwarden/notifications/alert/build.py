@@ -160,8 +160,9 @@ def _build_location(outline: Outline) -> dict[str, Any]:
         "account": {stack.account for stack in outline.stacks},
         "source": {stack.source for stack in outline.stacks},
     }
-    # The problem of an account has no stack. Its id is the account.
-    values["account"].update(update.id for update in outline.updates if update.cause.kind == "account")
+    for update in outline.updates:
+        if update.cause.kind == "account":  # An outage has no stack. Its id starts with the account.
+            values["account"].add(update.id.partition("-")[0])
     fields = {name: found.pop() for name, found in values.items() if len(found) == 1}
     fields["owner"] = outline.message.owner
     if outline.single_stack_scan:

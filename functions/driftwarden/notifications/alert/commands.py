@@ -16,7 +16,7 @@ from driftwarden.notifications.alert.findings import report_missing
 from driftwarden.notifications.alert.model import AlertKind, AlertRevertRequest
 from driftwarden.notifications.alert.notes import is_rule_file_invalid
 from driftwarden.notifications.alert.outline import Outline, StackScan
-from driftwarden.notifications.causes import Route
+from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.context import SenderContext
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import GateInputStep, NextStep
@@ -59,7 +59,7 @@ def _list_steps(outline: Outline, kind: AlertKind, context: SenderContext) -> li
     if outline.single_stack_scan is None:
         steps += _list_overview_steps(outline, context.deployment)
     elif outline.leading_update is None or outline.leading_update.cause.kind != "drift":
-        steps = _list_stack_steps(outline.single_stack_scan, kind) + steps
+        steps = _list_stack_steps(outline.single_stack_scan, kind, outline.updates) + steps
     if any(
         update.cause.rule == FOREIGN_ACCOUNT_RULE and not update.cause.is_over for update in outline.updates
     ):
@@ -123,18 +123,25 @@ def _list_overview_steps(outline: Outline, deployment: str) -> list[NextStep]:
     return [*steps, NextStep("All open findings", format_cli_command(deployment, "status"))]
 
 
-def _list_stack_steps(scan: StackScan, kind: AlertKind) -> list[NextStep]:
+def _list_stack_steps(scan: StackScan, kind: AlertKind, updates: Sequence[Update]) -> list[NextStep]:
     commands = StackCommands.from_scan_report(scan.report)
     if scan.report.error:
         return _list_failure_steps(scan.report, commands)
     if scan.incomplete_resources:
         return [NextStep("Details", commands.format_stack_command("explain"))]
     arguments = ["status", scan.report.stack]
+    steps = []
+    if any(map(_may_have_undo_by_other, updates)):
+        steps.append(NextStep("Check that the undo was intended, because it may not be by the edit's author"))
     if scan.history.suppressed:
         arguments.append("--all")
-    elif kind == "resolved":
+    elif kind == "resolved" and not steps:
         return [NextStep("No action is needed")]
-    return [NextStep("Status", format_cli_command(commands.deployment, *arguments))]
+    return [*steps, NextStep("Status", format_cli_command(commands.deployment, *arguments))]
+
+
+def _may_have_undo_by_other(update: Update) -> bool:
+    return update.changes is not None and any(change.may_be_undo_by_other for change in update.changes.items)
 
 
 def _list_failure_steps(report: ScanReport, commands: StackCommands) -> list[NextStep]:

@@ -13,7 +13,7 @@ from typing import Final
 
 from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.core.construct_paths import shorten_path
-from driftwarden.core.errors import RoleNotAssumed, StateNotFound, StateUnreadable
+from driftwarden.core.errors import AwsUnavailable, RoleNotAssumed, StateNotFound, StateUnreadable
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
@@ -30,6 +30,7 @@ from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.sentence import remove_details
 
 _FAILURE_CAUSES: Final = {
+    AwsUnavailable.__name__: "AWS was unavailable",
     RoleNotAssumed.__name__: "a role could not be assumed",
     StateNotFound.__name__: "the stack was not found",
     StateUnreadable.__name__: "the template or state is unreadable",

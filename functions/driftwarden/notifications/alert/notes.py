@@ -1,7 +1,7 @@
 """The lines of an alert before and after its entries.
 
 The `grouping` says why the updates share a message: an `inventory` has a fleet's first findings, and an
-`overflow` has those beyond an account's limit of alerts. Only a reminder has an `interval`.
+`overflow` has those beyond an account's limit of alerts.
 """
 
 from __future__ import annotations
@@ -14,7 +14,6 @@ from driftwarden.core.rules.rule_file import INVALID_FILE
 from driftwarden.notifications.alert.model import AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.grouping import MESSAGES_PER_ACCOUNT
-from driftwarden.notifications.situation import DAY, WEEK
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.document import Notice
 
@@ -22,7 +21,6 @@ _INVENTORY_NOTES: Final = (
     "A stack's own custom resources and tools often make such changes. Check before you undo one.",
     "These findings stay open. The digest lists the critical ones daily, and the others weekly.",
 )
-_REMINDER_TITLES: Final = {DAY: "Daily reminder", WEEK: "Weekly reminder"}
 _DATE_LENGTH: Final = len("YYYY-MM-DD")
 _WARNING_LENGTH: Final = 200
 
@@ -41,11 +39,10 @@ def list_introduction(outline: Outline, sender: str) -> list[str]:
     if outline.grouping == "overflow" and outline.stacks:
         account = outline.stacks[0].account
         return [f"Account {account} has more than {MESSAGES_PER_ACCOUNT} alerts now. These are the rest."]
-    if message.interval is None or not outline.is_grouped:
+    if outline.grouping != "reminder":
         return []
-    title = _REMINDER_TITLES.get(message.interval, "Reminder")
     oldest = min(update.first_seen for update in outline.updates)
-    return [f"{title}. Still open: {levels}. The oldest is from {oldest[:_DATE_LENGTH]}."]
+    return [f"Reminder. Still open: {levels}. The oldest is from {oldest[:_DATE_LENGTH]}."]
 
 
 def list_notes(outline: Outline, kind: AlertKind) -> list[str]:

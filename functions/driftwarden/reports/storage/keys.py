@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 from urllib.parse import quote, unquote
 
@@ -106,6 +107,12 @@ def parse_stack_key(key: str, prefix: str) -> StackId | None:
     return StackId.from_ref(StackRef.from_qualified_name(name, region), account)
 
 
+def parse_stack_paths(paths: Iterable[str]) -> set[StackId]:
+    """Parse what `build_stack_path` formats, and skip anything else."""
+    stacks = (parse_stack_key(f"{path}.json", "") for path in paths)
+    return {stack for stack in stacks if stack}
+
+
 def build_fleet_key(fleet: str, name: str) -> str:
     """Return the key of a fleet-wide object: `inventory.json`, `latest.json` or `latest.html`."""
     return f"{FLEETS}{encode_segment(fleet)}/{name}"
@@ -127,10 +134,12 @@ def build_lease_key(stack: StackId) -> str:
     return f"running/{build_stack_path(stack)}.json"
 
 
-def build_account_key(role_arn: str) -> str:
-    """Return the key of the record that says whether a cross-account role can be assumed."""
-    _, _, _, _, account, role = role_arn.split(":", 5)
-    return f"{ACCOUNTS}{account}/{encode_segment(role)}.json"
+def build_account_key(stack: StackId, role_arn: str | None) -> str:
+    """Return the key of the record that a listed stack shares with those of its role, or else its region."""
+    scope = stack.region
+    if role_arn:
+        scope = role_arn.split(":", 5)[-1]
+    return f"{ACCOUNTS}{stack.account}/{encode_segment(scope)}.json"
 
 
 def build_rule_record_key(uri: str) -> str:

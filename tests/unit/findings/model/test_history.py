@@ -75,17 +75,9 @@ class TestAlertPolicy:
 
 
 class TestReminders:
-    def test_findings_have_none(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_drifted(), make_critical())
-        assert not timeline.scan(make_drifted(), make_critical(), after=timedelta(days=8)).is_alert_due
-
-    def test_other_alerts_do_not_postpone_that_of_a_gap(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_unread())
-        changes = timeline.scan(make_unread(), make_critical(), after=timedelta(days=6))
-        assert get_logical_ids(changes.listed) == ["Url"]
-        changes = timeline.scan(make_unread(), make_critical(), after=timedelta(days=1))
-        assert (get_logical_ids(changes.reminders), changes.change) == (["(incomplete scan)"], "persisting")
-        assert not timeline.scan(make_unread(), make_critical()).is_alert_due
+    def test_findings_and_gaps_have_none(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_unread(), make_critical())
+        assert not timeline.scan(make_unread(), make_critical(), after=timedelta(days=8)).is_alert_due
 
 
 class TestResolution:

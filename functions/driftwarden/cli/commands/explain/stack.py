@@ -19,11 +19,12 @@ from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import load_supported_history
-from driftwarden.fleet.deployment.lookup import FleetScanTarget, ScanTarget
+from driftwarden.findings.storage.store import load_supported_history, locate_account_record
+from driftwarden.fleet.deployment.lookup import FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.fleet.settings import ScannerSettings
+from driftwarden.notifications.known_authors import add_shared_authors
 from driftwarden.notifications.reasons import explain_alerts
 from driftwarden.notifications.situation import Situation
 from driftwarden.reports.storage.keys import HISTORIES, build_stack_path
@@ -76,9 +77,6 @@ def _explain(
     target = watched.find_target(stack)
     stored = load_supported_history(watched.reports, stack)
     history = stored.record
-    fleet = ""
-    if isinstance(target, FleetScanTarget):
-        fleet = target.name
     if stack in scanned and not history.updated_at:
         raise PublishError(
             f"The finding history of {stack.description} {stored.error or 'is unreadable'}. "
@@ -94,7 +92,7 @@ def _explain(
     # With --reports-bucket, the deployment is not looked up, so the scanner can be unknown.
     may_be_watched = target or not watched.deployment
     if history.updated_at and may_be_watched:
-        yield from _describe_findings(history, _explain_alerts(watched, history, fleet))
+        yield from _describe_findings(history, _explain_alerts(watched, history, target))
         yield from _describe_gaps(watched, history)
 
 
@@ -116,10 +114,12 @@ def _describe_watcher(
 
 
 def _explain_alerts(
-    watched: WatchedStacks, history: FindingHistory, fleet: str
+    watched: WatchedStacks, history: FindingHistory, target: ScanTarget | None
 ) -> list[tuple[TrackedFinding, str]]:
-    situation = Situation(now=format_timestamp(datetime.now(UTC)), fleet=fleet, is_run=False)
-    if fleet:
+    situation = Situation(now=format_timestamp(datetime.now(UTC)), is_run=False)
+    if isinstance(target, FleetScanTarget):
+        fleet = target.name
+        situation = replace(situation, fleet=fleet)
         state = locate_alert_state(watched.reports, fleet).load().record
         inventory = watched.inventories[fleet]
         if inventory:
@@ -129,8 +129,13 @@ def _explain_alerts(
     if deployment := watched.deployment:
         control = open_control_store(deployment.clients, deployment.main.outputs.get(CONTROL_OUTPUT))
         situation = replace(situation, settings=control.load_rule_file().alerts)
+    role_arn = None
+    if isinstance(target, StackScanTarget):
+        role_arn = target.role_arn
+    account = locate_account_record(watched.reports, history.stack_id, role_arn).load().record
+    sent = add_shared_authors(history.sent, account.sent)
     # The scanner of a listed stack delivers right after each scan.
-    return explain_alerts(history, history.sent, situation, has_failed=deployment is not None)
+    return explain_alerts(history, sent, situation, has_failed=deployment is not None)
 
 
 def _describe_findings(

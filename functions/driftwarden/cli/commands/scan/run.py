@@ -36,7 +36,7 @@ from driftwarden.findings.storage.store import load_history, load_supported_hist
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, translate_aws_errors
 from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.fleet.deployment.watched import WatchedStacks
-from driftwarden.fleet.discovery.alert_state import locate_alert_state, parse_stack_paths
+from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.notifications.sinks.sns import (
     find_alerts_topic,
     get_owner_topic_prefix,
@@ -45,7 +45,7 @@ from driftwarden.notifications.sinks.sns import (
 )
 from driftwarden.notifications.updates import has_due_topic_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import HISTORIES, build_report_key
+from driftwarden.reports.storage.keys import HISTORIES, build_report_key, parse_stack_paths
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.reports.text import format_report

@@ -151,7 +151,7 @@ class AuthorFinder:
             resource = self.state.records.get(subject.logical_id)
             is_in_window = start <= event.time <= query.seen_at
             if resource and is_in_window and may_write(event.name, resource.resource_type, subject.path):
-                callers.append(self._to_writer(event))
+                callers.append(replace(self._to_writer(event), is_from_change_event=True))
         return callers
 
     def _list_late_writers(self, subject: _Subject, previous: TrackedFinding | None) -> list[Writer]:

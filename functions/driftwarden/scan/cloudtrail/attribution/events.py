@@ -42,6 +42,19 @@ _IDENTITY_LABELS: Final = {
     "AWSAccount": ("account", "accountId"),
 }
 """By identity type: a label, and the field whose value follows it, if any."""
+_SELF_CONFIGURING_SERVICES: Final = (
+    # Adds rules to a cluster's security groups (EMR Management Guide, "Working with Amazon EMR-managed
+    # security groups").
+    "elasticmapreduce",
+    # Adds routes and a tag to a file system's route tables (hashicorp/terraform-provider-aws#21246).
+    "fsx",
+)
+"""Services that edit your resources so that one of their own works. Such a write goes to the digest.
+
+Do not add a service that writes what its caller tells it to, such as CloudFormation, StackSets, Cloud
+Control, EventBridge, Elastic Beanstalk, Systems Manager or Step Functions.
+"""
+_SERVICE_IDENTITIES: Final = frozenset(f"service/{name}.amazonaws.com" for name in _SELF_CONFIGURING_SERVICES)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -92,6 +105,7 @@ class WriteEvent:
             role=redact(role),
             # A mask could stand for several roles.
             is_tool=bool(self.tool_role) and redact(role) == role,
+            is_service=self.identity in _SERVICE_IDENTITIES,
             tool=self.tool,
             event=redact(self.name),
             time=redact(self.time),
@@ -182,15 +196,17 @@ def _describe_principal(identity: Any) -> str:
 def _identify_caller(record: Mapping[str, Any]) -> str:
     """Return `WriteEvent.identity`. Only AWS sets the fields that it is built from, except a session name."""
     identity = record.get("userIdentity")
+    kind = get_field(identity, "type")
+    service = f"service/{get_field(identity, 'invokedBy')}"
+    # A service can use a role of the account. Anyone else who assumes that role is another identity.
+    if kind == "AWSService" or service in _SERVICE_IDENTITIES:
+        return service
     account = _get_account(identity)
     if role := _get_role_name(identity):
         key = f"{account}:role/{role}"
         if _is_person(record):
             key += "/" + get_field(identity, "arn").rpartition("/")[2]
         return key
-    kind = get_field(identity, "type")
-    if kind == "AWSService":
-        return f"service/{get_field(identity, 'invokedBy')}"
     if kind == "Root":
         return f"{account}:root"
     # The issuer of a federated session is an IAM user. Another account's caller can have only an id.
