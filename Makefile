@@ -53,6 +53,7 @@ FAST_TESTS := tests/unit \
 	tests/integration/notifications/test_alert_text.py \
 	tests/integration/predeploy/test_edit_to_verdict.py \
 	tests/integration/process_change_events \
+	tests/integration/scan_stack/test_listed_stacks.py \
 	tests/integration/scan_stack/test_scan_stack_pipeline.py \
 	tests/integration/send_digest \
 	tests/integration/stop_executions \

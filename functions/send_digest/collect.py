@@ -1,4 +1,4 @@
-"""Reads the queue and the finding histories, and sorts their content by recipient."""
+"""Reads the queue, the finding histories and the fleets' problems, and sorts their content by recipient."""
 
 from __future__ import annotations
 
@@ -12,11 +12,14 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.model.facts import FactRecord
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import locate_history
+from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding, hash_value
+from driftwarden.notifications.digest.problems import iter_open_problems
 from driftwarden.notifications.digest.queue import ChangeBatch
 from driftwarden.notifications.digest.state import BatchPart, DigestState
 from driftwarden.reports.storage.keys import (
@@ -75,6 +78,7 @@ class DigestCollector:
         self._load_members()
         self._collect_changes()
         self._collect_open_findings()
+        self._collect_fleet_problems()
 
     def list_stacks(self) -> set[StackId]:
         """Return the stacks that are watched, or have a queued change."""
@@ -147,6 +151,8 @@ class DigestCollector:
                 self._add_history(stack, history, history.owner or owner)
 
     def _add_history(self, stack: StackId, history: FindingHistory, owner: str) -> None:
+        # This includes an outage of listed stacks, because each of them has the failed scan.
+        self._add_problems(history, stack, owner)
         for finding in history.open_findings:
             if finding.is_resource_drift and finding.is_confirmed:
                 self._add_finding(stack, finding, self._select_recipients(owner))
@@ -162,6 +168,19 @@ class DigestCollector:
                 if value not in self._listed.get(recipient.name, ()):
                     own_key = key._replace(section="critical")
             digest.add(own_key, entry)
+
+    def _collect_fleet_problems(self) -> None:
+        keys = [build_fleet_key(fleet, "alerts.json") for fleet in self._environment.fleets]
+        for key, state in self._load_all(keys, AlertState):
+            if isinstance(state, _ReadFailure):
+                self.add_unreadable(key, state.reason)
+            else:
+                self._add_problems(state, None, "")
+
+    def _add_problems(self, record: FactRecord, stack: StackId | None, owner: str) -> None:
+        for problem in iter_open_problems(record, stack):
+            for recipient in self._select_recipients(owner):
+                self.digests[recipient].problems.append(problem)
 
     def _is_watched(self, stack: StackId) -> bool:
         paths = map(build_stack_path, stack.with_ancestors)

@@ -48,7 +48,11 @@ class DigestSender:
     def send_all(self) -> None:
         """Publish the digests that are due. Raises `PublishError` if the state cannot be saved at first."""
         self._store.schedule_weekly(
-            [recipient.name for recipient, digest in self._digests.items() if digest.has_open_findings]
+            [
+                recipient.name
+                for recipient, digest in self._digests.items()
+                if digest.has_open_findings or digest.problems
+            ]
         )
         for recipient, digest in self._digests.items():
             try:
@@ -76,12 +80,14 @@ class DigestSender:
         store = self._store
         is_weekly = recipient.name in store.state.weekly_due
         lines = digest.select_lines(is_weekly=is_weekly)
-        if not (lines or digest.unreadable):
+        problems = digest.select_problems(is_weekly=is_weekly)
+        if not (lines or problems or digest.unreadable):
             return
         message = DigestMessage(
             deployment=self._environment.deployment,
             owner=recipient.owner,
             lines=lines,
+            problems=problems,
             is_weekly=is_weekly,
             labels=self._labels,
             unreadable=digest.unreadable,
@@ -105,7 +111,8 @@ class DigestSender:
         environment = self._environment
         clients = self._bucket.clients
         day = self._store.day.isoformat()
-        page = render_digest_page(environment.deployment, day, message.lines, message.unreadable)
+        problems = [group.describe(self._labels, len(group.stacks)) for group in message.problems]
+        page = render_digest_page(environment.deployment, day, message.lines, problems, message.unreadable)
         self._bucket.put(message.page.key, page, "text/html; charset=utf-8")
         document = message.build_document()
         if recipient != CHAT:

@@ -98,6 +98,7 @@ class DailyDigest(Construct):
         """Include the stacks of all the deployment's fleets. Call it once."""
         self._function.add_environment("DIGEST_FLEETS", json.dumps([fleet.name for fleet in fleets]))
         self._allow_objects(["s3:GetObject"], f"{FLEETS}*/inventory.json")
+        self._allow_objects(["s3:GetObject"], f"{FLEETS}*/alerts.json")
 
     def _grant_access(self) -> None:
         shared = self._shared

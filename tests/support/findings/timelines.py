@@ -64,9 +64,7 @@ class ScanAlert:
         self.new = self._find("new")
         self.changed = self._find("changed")
         self.raised = self._find("raised")
-        self.reminders = self._find("unchanged")
         self.unnotified = (*self.new, *self.changed, *self.raised)
-        self.listed = (*self.unnotified, *self.reminders)
 
     def _find(self, change: str) -> tuple[TrackedFinding, ...]:
         by_id = {finding.revisions.id: finding for finding in self._history.findings}

@@ -40,22 +40,10 @@ class TestFindingsOutOfScope:
         }
         assert after == before
 
-    def test_trigger_no_reminder(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_drifted(), make_unread("Other"))
-        assert not timeline.scan(make_drifted(), scope=QUEUE, after=169 * HOUR).is_alert_due
-        changes = timeline.scan(make_drifted(), make_unread("Other"))
-        assert get_logical_ids(changes.reminders) == ["(incomplete scan)"]
-
     def test_are_alerted_once_if_their_alert_failed(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted("Other"), alert_fails=True)
         assert get_logical_ids(timeline.scan(make_drifted(), scope=QUEUE).new) == ["Queue", "Other"]
         assert not timeline.scan(make_drifted(), make_drifted("Other")).is_alert_due
-
-    def test_keep_their_reminder_time(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_unread("Other"))
-        timeline.scan(make_drifted(), scope=QUEUE, after=167 * HOUR)
-        changes = timeline.scan(make_drifted(), make_unread("Other"))
-        assert get_logical_ids(changes.reminders) == ["(incomplete scan)"]
 
     def test_keep_their_deferral_deadline(self, timeline: ScanTimeline) -> None:
         locked: Any = {"during_deployment": "the stack is locked"}
@@ -69,7 +57,7 @@ class TestFindingsInScope:
         timeline.scan(make_clean(), make_drifted("Other"))
         assert get_logical_ids(timeline.scan(make_drifted(), scope=QUEUE).new) == ["Queue"]
         assert timeline.scan(make_drifted(aws=90), scope=QUEUE).deferred == ["changed"]
-        assert get_logical_ids(timeline.scan(make_clean(), scope=QUEUE).closed) == ["Queue"]
+        assert timeline.scan(make_clean(), scope=QUEUE).deferred == ["ended"]
 
     def test_are_not_repeated_by_next_full_scan(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted(), scope=QUEUE)
@@ -203,30 +191,25 @@ def test_stack_stays_drifted_while_other_findings_are_open(
     destinations: SimpleNamespace,
     document: Factory,
     partial_report: Factory,
-    finding: Factory,
-    drifted: ScannedResource,
     deliver: Factory,
 ) -> None:
-    other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
-    deliver(document(drifted, other))
-    deliver(partial_report(finding(Outcome.CLEAN)))
+    deliver(document(make_critical(), make_drifted("Other")))
+    deliver(partial_report(make_clean("Url")))
     _, envelope = _receive_envelopes(destinations)
     alert = json.loads(envelope["Message"])
     assert (alert["kind"], alert["change"], alert["exitStatus"]) == ("ended", "resolved", 1)
     assert envelope["MessageAttributes"]["kind"]["Value"] == "ended"
-    assert [closed["logicalId"] for closed in alert["closed"]] == ["Bucket"]
+    assert [closed["logicalId"] for closed in alert["closed"]] == ["Url"]
 
 
 def test_closing_last_finding_resolves_stack(
     destinations: SimpleNamespace,
     document: Factory,
     partial_report: Factory,
-    finding: Factory,
-    drifted: ScannedResource,
     deliver: Factory,
 ) -> None:
-    deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
-    deliver(partial_report(finding(Outcome.CLEAN)))
+    deliver(document(make_critical(), make_clean("Other")))
+    deliver(partial_report(make_clean("Url")))
     _, envelope = _receive_envelopes(destinations)
     alert = json.loads(envelope["Message"])
     assert (alert["kind"], alert["exitStatus"]) == ("resolved", 0)

@@ -170,7 +170,7 @@ CASES: Final[dict[str, list[Step]]] = {
     ],
     "a value that keeps returning is in the digest": [
         Step({"A": MEDIUM}, ["topic: A new medium"]),
-        Step({"A": CLEAN}, ["topic: A ended medium"]),
+        Step({"A": CLEAN}, ["digest: A ended medium"]),
         *2 * [Step({"A": MEDIUM}, ["digest: A new medium"]), Step({"A": CLEAN}, ["digest: A ended medium"])],
     ],
     "a value that a tool may have written waits for its author": [
@@ -187,14 +187,14 @@ CASES: Final[dict[str, list[Step]]] = {
     ],
     "an end is held while scans cannot confirm it": [
         Step({"A": MEDIUM}, ["topic: A new medium"]),
-        Step({"A": CLEAN}, ["topic: A ended medium"], is_sent=False),
+        Step({"A": CLEAN}, ["digest: A ended medium"], is_sent=False),
         Step({"A": UNREAD}, ["topic: A new high", "held UNCHECKED: A ended medium"]),
-        Step({"A": CLEAN}, ["topic: A ended high, A ended medium"]),
+        Step({"A": CLEAN}, ["topic: A ended high", "digest: A ended medium"]),
     ],
     "an end is held until it is stored": [
         Step({"A": MEDIUM}, ["topic: A new medium"], situation={"is_saved": False}),
         Step({"A": CLEAN}, ["held UNSAVED: A ended medium"], situation={"is_saved": False}),
-        Step({"A": CLEAN}, ["topic: A ended medium"]),
+        Step({"A": CLEAN}, ["digest: A ended medium"]),
     ],
     "first findings wait for the inventory of a run": [
         Step({"A": MEDIUM}, ["held NEXT_RUN: A new medium"], situation=EVENT),

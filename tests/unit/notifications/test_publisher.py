@@ -174,8 +174,7 @@ def test_repeated_failure_is_deduplicated(
     assert not deliver(failure_report(KeyError("request 2"))).alerted
     deliver(failure_report(KeyError("request 3"), finished=NEXT_DAY + timedelta(days=1)))
     assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(destinations)] == [
-        ("failed", False),
-        ("failed", True),
+        ("failed", False)
     ]
 
 
@@ -244,7 +243,7 @@ def test_storage_and_alert_errors_are_both_reported(
     assert [word in " ".join(delivery.problems) for word in ("PutObject", "Publish")] == [True, True]
 
 
-def test_latest_and_history_failures_do_not_block_alert(
+def test_failures_of_latest_history_and_shared_record_do_not_block_alert(
     destinations: SimpleNamespace,
     document: Factory,
     drifted: ScannedResource,
@@ -255,7 +254,7 @@ def test_latest_and_history_failures_do_not_block_alert(
     fail_operation(destinations.bucket.client, "get_object", "503", status=503)
     delivery = deliver(document(drifted))
     assert delivery.location is not None
-    assert (delivery.alerted, delivery.failed, len(delivery.problems)) == (True, False, 2)
+    assert (delivery.alerted, delivery.failed, len(delivery.problems)) == (True, False, 3)
 
 
 def test_errors_are_redacted_and_escaped(

@@ -133,7 +133,7 @@ class TestDeliveryFailure:
         assert len(scan.get_hub_findings()) == 1
         assert len(_receive_events(scan)) == 1, "other sinks receive the finding once"
 
-    def test_alerts_again_weekly_and_after_recurrence(
+    def test_alerts_again_only_after_recurrence(
         self, scan: SinkHarness, fail_operation: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         client = scan.destinations.clients.retrying_client("events", "us-east-1")
@@ -147,7 +147,7 @@ class TestDeliveryFailure:
         scan(make_drifted(aws=90))
         assert [alert["kind"] for alert in scan.receive_alerts() if alert["kind"] == "undelivered"] == [
             "undelivered"
-        ] * 3
+        ] * 2
 
     def test_only_rejected_updates_are_retried(
         self, scan: SinkHarness, monkeypatch: pytest.MonkeyPatch

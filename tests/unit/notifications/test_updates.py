@@ -213,7 +213,7 @@ def make_edited(*authors: Author, state: FindingState = FindingState.OVERWRITTEN
 
 
 EDITS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
-    "replaced by an ignored value": (make_edited(BY_OTHER, BY_TOOL), SENT, "ended"),
+    "replaced by an ignored value": (make_edited(BY_OTHER, BY_TOOL), SENT, "ended deferred"),
     "replaced by another role's value": (make_edited(BY_OTHER, BY_OTHER), SENT, "transient"),
     "replaced without an edit": (make_finding(HIGH, HIGH, state=FindingState.OVERWRITTEN), SENT, "transient"),
     "another value after the ignored one": (make_edited(BY_OTHER, BY_TOOL, BY_OTHER), SENT, "transient"),

@@ -28,15 +28,16 @@ SECTIONS: Final[dict[DigestSection, Section]] = {
     "open": Section("Still open", 15),
 }
 _MAX_NAMES: Final = 2
+_MAX_PROBLEMS: Final = 5
 _MAX_PATH_LENGTH: Final = 100
 _MAX_SUMMARY_LENGTH: Final = 200
 _PERMISSION_SET_ROLE: Final = re.compile(rf"{IDENTITY_CENTER_PREFIX}(\S+)_[0-9a-f]{{16}}")
 
 
 def format_digest(document: AlertDocument) -> list[str]:
-    """List the first lines of each section, each followed by its findings' ids."""
+    """List the first lines of each section, each followed by its findings' ids, and the problems."""
     texts: list[str] = []
-    more = document.omitted.get("digest", 0)
+    more = sum(document.omitted.values())
     for name, section in SECTIONS.items():
         lines = [line for line in document.digest if line.section == name]
         if lines:
@@ -46,6 +47,10 @@ def format_digest(document: AlertDocument) -> list[str]:
             if line.finding_ids:
                 texts.append(f"  {_join_first(line.finding_ids, line.finding_count)}")
         more += len(lines[section.max_lines :])
+    if document.problems:
+        texts += ["", "Open problems:"]
+    texts += (f"{item.severity.upper()}  {item.message}" for item in document.problems[:_MAX_PROBLEMS])
+    more += len(document.problems[_MAX_PROBLEMS:])
     if more:
         texts += ["", f"... and {more:,} more in the report."]
     if document.notes:

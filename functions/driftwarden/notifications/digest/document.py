@@ -16,15 +16,17 @@ from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.notifications.alert.build import list_stack_groups
 from driftwarden.notifications.alert.entries import EntryLists
 from driftwarden.notifications.alert.message import MAX_BYTES, Headline, format_subject
-from driftwarden.notifications.alert.model import AlertChange, AlertDigestLine, AlertDocument
+from driftwarden.notifications.alert.model import AlertChange, AlertDigestLine, AlertDocument, AlertNotice
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.digest.lines import Line
+from driftwarden.notifications.digest.problems import ProblemGroup
 from driftwarden.reports.sentence import format_name, format_property, remove_details
 from driftwarden.reports.storage.location import ReportLocation
 
 _LINE_LIMITS: Final = (60, 30, 10, 3, 1)
 """The numbers of lines in each section to try until the message fits."""
 _MAX_NAMES: Final = 5
+_MAX_PROBLEM_NAMES: Final = 50
 _MAX_UNREADABLE: Final = 3
 _UNRATED_SECTIONS: Final = ("authors", "ends")
 """Their lines are no new risk, so a subject that names one has no severity."""
@@ -36,6 +38,7 @@ class DigestMessage:
 
     Attributes:
         lines: The result of `Digest.select_lines`.
+        problems: The result of `Digest.select_problems`.
         is_weekly: It lists the findings that are still open. On other days it counts the critical ones.
         labels: How the lines name each stack (see `label_stacks`).
         unreadable: A sentence about each object that could not be read.
@@ -46,6 +49,7 @@ class DigestMessage:
     deployment: str
     owner: str
     lines: Sequence[Line]
+    problems: Sequence[ProblemGroup]
     is_weekly: bool
     labels: Mapping[StackId, str]
     unreadable: Sequence[str]
@@ -64,16 +68,23 @@ class DigestMessage:
         listed = [line for line in self.lines if self.is_weekly or line.section != "open"]
         sections = group_by(listed, lambda line: line.section)
         shown = [_describe_line(line, self.labels) for own in sections.values() for line in own[:limit]]
-        lists = EntryLists()
+        lists = EntryLists(problems=[self._describe_problem(group) for group in self.problems[:limit]])
+        if len(self.problems) > limit:
+            lists.omitted["problems"] = len(self.problems) - limit
         if len(shown) < len(listed):
             lists.omitted["digest"] = len(listed) - len(shown)
 
         entries = [entry for line in self.lines for entry in line.entries]
-        stacks = list(dict.fromkeys(entry.stack for entry in entries))
+        stacks = [entry.stack for entry in entries]
+        stacks += [stack for group in self.problems for stack in group.stacks]
+        stacks = list(dict.fromkeys(stacks))
         severity = None
         if shown and shown[0].section not in _UNRATED_SECTIONS:
             severity = shown[0].severity
-        subject, headline = self._format_subject(severity, self._list_headlines(shown))
+        problem = self._find_leading_problem(shown, severity)
+        if problem:
+            severity = problem.oldest.severity
+        subject, headline = self._format_subject(severity, self._list_headlines(shown, problem))
         has_news = bool(sections.keys() - {"open"} or self.unreadable)
         change: AlertChange = "changed" if has_news else "persisting"
         return AlertDocument(
@@ -101,10 +112,33 @@ class DigestMessage:
             **vars(lists),
         )
 
+    def _describe_problem(self, group: ProblemGroup) -> AlertNotice:
+        return AlertNotice(
+            kind=group.oldest.kind,
+            severity=group.oldest.severity,
+            message=group.describe(self.labels, _MAX_PROBLEM_NAMES),
+        )
+
+    def _find_leading_problem(
+        self, lines: Sequence[AlertDigestLine], severity: SeverityLevel | None
+    ) -> ProblemGroup | None:
+        """Return the problem that the subject names. `severity` is that of the first line, if it has one."""
+        if not self.problems:
+            return None
+        first = self.problems[0]
+        if not lines:
+            return first
+        is_line_first = (
+            severity and severity.is_at_least(first.oldest.severity) and lines[0].section != "open"
+        )
+        if first.oldest.is_lost_watch and not is_line_first:
+            return first
+        return None
+
     def _get_exit_status(self) -> int:
-        if self.has_drift:
+        if self.has_drift or any(group.oldest.is_lost_watch for group in self.problems):
             return DRIFTED
-        if self.unreadable:
+        if self.unreadable or self.problems:
             return INCOMPLETE
         return CLEAN
 
@@ -119,12 +153,17 @@ class DigestMessage:
             notes.insert(0, f"Still open: {format_count(older, 'older critical finding')}.")
         return notes
 
-    def _list_headlines(self, lines: Sequence[AlertDigestLine]) -> list[Headline]:
-        """List the ways to name the first line and count the open critical findings, the fullest first."""
+    def _list_headlines(
+        self, lines: Sequence[AlertDigestLine], problem: ProblemGroup | None
+    ) -> list[Headline]:
+        """List the ways to name the problem or else the first line, and to count the critical findings."""
         text = "no changes"
         places = [""]
         named = 0
-        if lines:
+        if problem:
+            text = problem.oldest.summary
+            places = [_format_stacks(problem.stacks, self.labels)]
+        elif lines:
             text = _summarize_line(lines[0])
             places = _list_places(lines[0])
             if "open" in lines[0].counts and lines[0].severity is SeverityLevel.CRITICAL:
@@ -170,6 +209,12 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
         finding_ids=finding_ids[:_MAX_NAMES],
         finding_count=len(finding_ids),
     )
+
+
+def _format_stacks(stacks: Sequence[StackId], labels: Mapping[StackId, str]) -> str:
+    if len(stacks) > 1:
+        return format_count(len(stacks), "stack")
+    return "".join(format_name(labels[stack], "a stack") for stack in stacks)
 
 
 def _summarize_line(line: AlertDigestLine) -> str:

@@ -1,8 +1,4 @@
-"""Groups changes and open findings into the lines of a digest, without I/O.
-
-For another kind of line, add a `DigestSection`, its title in `alert/text_digest.py`, and a function like
-`describe_open_finding`.
-"""
+"""Groups changes and open findings into the lines of a digest, without I/O."""
 
 from __future__ import annotations
 
@@ -18,6 +14,7 @@ from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.notifications.alert.model import DigestAction, DigestSection
+from driftwarden.notifications.digest.problems import OpenProblem, ProblemGroup, group_problems
 from driftwarden.notifications.digest.queue import QueuedChange
 from driftwarden.notifications.digest.state import BatchPart
 from driftwarden.reports.sentence import remove_details
@@ -88,6 +85,7 @@ class Digest:
     """
 
     lines: dict[LineKey, Line] = field(default_factory=dict)
+    problems: list[OpenProblem] = field(default_factory=list)
     unreadable: list[str] = field(default_factory=list)
     parts: set[BatchPart] = field(default_factory=set)
     critical_values: set[str] = field(default_factory=set)
@@ -101,6 +99,10 @@ class Digest:
         if key not in self.lines:
             self.lines[key] = Line(key)
         self.lines[key].entries.append(entry)
+
+    def select_problems(self, *, is_weekly: bool) -> list[ProblemGroup]:
+        """List the problems that are due, lost watch first."""
+        return group_problems(problem for problem in self.problems if is_weekly or problem.is_lost_watch)
 
     def select_lines(self, *, is_weekly: bool) -> list[Line]:
         """List the lines that are due, by section and then by severity."""

@@ -36,13 +36,16 @@ class _Item:
     events: list[tuple[DigestEntry, str]] = field(default_factory=list)
 
 
-def render_digest_page(deployment: str, day: str, lines: Sequence[Line], unreadable: Sequence[str]) -> bytes:
+def render_digest_page(
+    deployment: str, day: str, lines: Sequence[Line], problems: Sequence[str], unreadable: Sequence[str]
+) -> bytes:
     """Render a digest as UTF-8 HTML.
 
     Args:
         deployment: The deployment's name.
         day: The digest's day, as `YYYY-MM-DD`.
         lines: The result of `Digest.select_lines`.
+        problems: A text about each open problem, with all its stacks.
         unreadable: A sentence about each object that could not be read.
     """
     items = _list_items(lines)
@@ -57,6 +60,7 @@ def render_digest_page(deployment: str, day: str, lines: Sequence[Line], unreada
         sections=sections,
         counts=counts,
         titles={name: section.title for name, section in SECTIONS.items()},
+        problems=problems,
         unreadable=unreadable,
         levels=list(SeverityLevel),
         regions=sorted({item.leading.stack.region for item in items}),

@@ -100,7 +100,7 @@ class DigestStateStore:
         self.state, self._etag = self._load()
 
     def schedule_weekly(self, recipients: Collection[str]) -> None:
-        """On every seventh day, make the list of all open findings due for the recipients that have some."""
+        """On every seventh day, make the list of all that is open due for the recipients that have some."""
 
         def schedule(state: DigestState) -> DigestState:
             due = set(state.weekly_due).intersection(recipients)

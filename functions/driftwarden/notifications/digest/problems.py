@@ -1,0 +1,108 @@
+"""Groups the open problems for a digest, without I/O. It lists lost watch daily, and the others weekly."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from driftwarden.core.formatting.names import truncate_list
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID
+from driftwarden.findings.model.history import FindingHistory, LastScan
+
+
+class OpenProblem(NamedTuple):
+    """A problem of a stack or fleet, or a stack's failed or incomplete scan. All texts are redacted.
+
+    Attributes:
+        kind: The `kind` of an alert about it.
+        cause: Separates the problems of one summary, such as the class of a scan's error.
+        stack: None for a problem of a fleet.
+    """
+
+    kind: str
+    severity: SeverityLevel
+    summary: str
+    cause: str
+    message: str
+    is_lost_watch: bool
+    since: str
+    stack: StackId | None
+
+
+@dataclass(frozen=True, slots=True)
+class ProblemGroup:
+    """The stacks that have the same problem. `oldest` is the example for all."""
+
+    oldest: OpenProblem
+    stacks: list[StackId]
+
+    def describe(self, labels: Mapping[StackId, str], max_names: int) -> str:
+        """Format `the scan failed in Billing, Shop, since Jan 31. For example: StateError: ...`."""
+        problem = self.oldest
+        text = problem.summary
+        if self.stacks:
+            names = sorted(labels[stack] for stack in self.stacks)
+            text += f" in {', '.join(truncate_list(names, max_names))}"
+        text += f", since {parse_timestamp(problem.since):%b %d}."
+        if problem.stack and len(self.stacks) > 1:
+            text += f" For example, in {labels[problem.stack]}:"
+        return f"{text} {problem.message}".rstrip()
+
+
+def iter_open_problems(record: FactRecord, stack: StackId | None) -> Iterator[OpenProblem]:
+    """Yield the open problems of a stack's history, or of a fleet's record if `stack` is None."""
+    for problem in record.problems:
+        if not problem.ended_at:
+            yield OpenProblem(
+                kind=problem.kind,
+                severity=problem.severity,
+                summary=problem.summary,
+                cause=problem.key,
+                message=problem.message,
+                is_lost_watch=problem.is_lost_watch,
+                since=problem.since,
+                stack=stack,
+            )
+    if isinstance(record, FindingHistory):
+        yield from _iter_scan_problems(record, stack)
+
+
+def group_problems(problems: Iterable[OpenProblem]) -> list[ProblemGroup]:
+    """Return a group for each cause: lost watch first, then by severity, and then the newest."""
+    groups = []
+    for own in group_by(problems, _get_group_key).values():
+        oldest = min(own, key=lambda problem: problem.since)
+        groups.append(ProblemGroup(oldest, [problem.stack for problem in own if problem.stack]))
+    groups.sort(key=lambda group: group.oldest.since, reverse=True)
+    return sorted(groups, key=lambda group: (not group.oldest.is_lost_watch, group.oldest.severity.rank))
+
+
+def _iter_scan_problems(history: FindingHistory, stack: StackId | None) -> Iterator[OpenProblem]:
+    last_scan = history.last_scan or LastScan()
+    for finding in history.open_findings:
+        if not (finding.is_scan_health and finding.is_confirmed):
+            continue
+        kind = "incomplete"
+        message = "".join(last_scan.gaps[:1])
+        if finding.logical_id == SCAN_FAILURE_ID:
+            kind = "failed"
+            message = last_scan.problem
+        yield OpenProblem(
+            kind=kind,
+            severity=finding.level,
+            summary=finding.description,
+            cause=finding.assessment.rule,
+            message=message,
+            is_lost_watch=history.is_lost_watch(finding),
+            since=finding.timeline.first_seen,
+            stack=stack,
+        )
+
+
+def _get_group_key(problem: OpenProblem) -> object:
+    return problem.summary, problem.cause, problem.severity, problem.is_lost_watch, problem.stack is None

@@ -1,0 +1,371 @@
+"""What the scanners of listed stacks share: one problem for an outage, and the authors below high."""
+
+from __future__ import annotations
+
+import json
+import threading
+from collections.abc import Iterable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from typing import Any, Final
+
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError, EndpointConnectionError
+
+from driftwarden.core.errors import DriftwardenError
+from runtime.environment import ScannerEnvironment
+from runtime.scan_event import ScanEvent
+from scan_stack.context import LambdaInvocation
+from scan_stack.run import run
+from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
+from tests.support.memory.fixtures import memory_environment
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
+from tests.support.memory.memory_fleet import Alert
+from tests.support.memory.tool_estate import REGION, MemoryAccount, build_queue, build_security_group
+from tests.support.notifications.digests import read_digest_page, run_digest
+from tests.support.notifications.pager import URGENT_TOPIC
+from tests.support.scan.cloudtrail_records import build_record, build_role_session
+
+__all__ = ["memory_environment"]
+
+NAMES: Final = ("Billing", "Search", "Shop")
+SHARED_RECORD: Final = f"accounts/{ACCOUNT}/{REGION}.json"
+SECRET: Final = "ghp_" + "Zx81" * 9
+SETTINGS: Final = {
+    "source": "cloudformation",
+    "attribution": True,
+    "scanIntervalMinutes": 75,
+    "urgentTopicArn": URGENT_TOPIC,
+}
+UNAVAILABLE: Final = ClientError(
+    {"Error": {"Code": "Unavailable", "Message": "Try later"}, "ResponseMetadata": {"HTTPStatusCode": 503}},
+    "DescribeStacks",
+)
+
+
+class ListedStacks:
+    """Stacks with a queue and a security group each, after their first scan.
+
+    Attributes:
+        errors: What CloudFormation raises for the requests about a stack, by its name.
+    """
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, names: Iterable[str] = NAMES) -> None:
+        self.names = list(names)
+        self.errors: dict[str, Exception] = {}
+        self.account = MemoryAccount(monkeypatch)
+        self.clock = CloudTrailFleet(self.account, monkeypatch, has_events=False)
+        monkeypatch.setattr("time.sleep", lambda _: None)
+        self._inject_errors(monkeypatch)
+        for name in self.names:
+            self.account.deploy(name, Queue=build_queue(name), Group=build_security_group(f"sg-{name}"))
+        assert self.scan() == []
+
+    def scan(self, *names: str, hours: float = 1, **settings: Any) -> list[Alert]:
+        """Wait, run the scheduled scans of these stacks or of all, and return the alerts."""
+        self.clock.wait(hours)
+        for name in names or self.names:
+            event = {"stack": name, "region": REGION, "scheduledTime": datetime.now(UTC).isoformat()}
+            try:
+                self.account.handlers.scan(event | SETTINGS | settings, self.account._create_context())
+            except DriftwardenError:
+                assert name in self.errors
+        self.clock.wait(0.1)
+        return [alert for alert in self.clock.receive_alerts() if alert["topic"] == "alerts"]
+
+    def fail(self, *names: str, error: Exception = UNAVAILABLE) -> None:
+        self.errors = dict.fromkeys(names, error)
+
+    def set_timeout(self, name: str, seconds: int, role: str) -> None:
+        """Make a medium edit."""
+        self.account.get(name, "Queue")["VisibilityTimeout"] = seconds
+        request = {"queueUrl": build_queue(name)[1], "attributes": {"VisibilityTimeout": str(seconds)}}
+        self._log(build_record("sqs", "SetQueueAttributes", request), role)
+
+    def set_port(self, name: str, role: str, *, is_open: bool = True, service: str = "") -> None:
+        """Make or undo a high edit: the rule for SSH from one address."""
+        rules = self.account.get(name, "Group")["SecurityGroupIngress"]
+        operation = "RevokeSecurityGroupIngress"
+        del rules[1:]
+        if is_open:
+            operation = "AuthorizeSecurityGroupIngress"
+            rules.append({"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "203.0.113.7/32"})
+        ranges = {"items": [{"cidrIp": "203.0.113.7/32"}]}
+        logged = {"ipProtocol": "tcp", "fromPort": 22, "toPort": 22, "ipRanges": ranges}
+        request = {"groupId": f"sg-{name}", "ipPermissions": {"items": [logged]}}
+        self._log(build_record("ec2", operation, request), role, service)
+
+    def alert_on_every_scan(self) -> None:
+        self.account.objects["ignore.toml"] = b"[alerts]\nevery_scan = true\n"
+        self.scan()
+
+    def send_digest(self) -> Alert | None:
+        digests = run_digest(self.account)
+        self.clock.receive_alerts()
+        return next(iter(digests), None)
+
+    def _log(self, record: dict[str, Any], role: str, service: str = "") -> None:
+        identity = build_role_session(role, ACCOUNT)
+        if service:
+            identity["invokedBy"] = f"{service}.amazonaws.com"
+        self.clock.log_write(record | {"userIdentity": identity})
+
+    def _inject_errors(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        send = BaseClient._make_api_call
+
+        def call(client: Any, operation: str, request: dict[str, Any]) -> Any:
+            if error := self.errors.get(request.get("StackName", "")):
+                raise error
+            return send(client, operation, request)
+
+        monkeypatch.setattr(BaseClient, "_make_api_call", call)
+
+
+@pytest.fixture
+def stacks(monkeypatch: pytest.MonkeyPatch) -> ListedStacks:
+    return ListedStacks(monkeypatch)
+
+
+def list_kinds(alerts: list[Alert]) -> list[str]:
+    return [f"{alert['kind']} {alert['change']}" for alert in alerts]
+
+
+class TestOutage:
+    @pytest.mark.parametrize(
+        "error", [UNAVAILABLE, build_client_error("Throttling"), EndpointConnectionError(endpoint_url="cfn")]
+    )
+    def test_alerts_once_pages_once_and_ends_with_the_last_stack(
+        self, stacks: ListedStacks, error: Exception
+    ) -> None:
+        stacks.fail(*NAMES, error=error)
+        (alert,) = stacks.scan()
+        assert alert["subject"] == f"HIGH [account] {ACCOUNT}: scans failed for Billing"
+        assert (alert["account"], stacks.account.pager.counts) == (ACCOUNT, (0, 0))
+        assert (stacks.scan(), stacks.scan(), len(stacks.account.pager.requests)) == ([], [], 1)
+
+        stacks.fail("Search", error=error)
+        assert (stacks.scan(), stacks.account.pager.counts) == ([], (1, 1))
+        stacks.fail()
+        assert (list_kinds(stacks.scan()), stacks.account.pager.counts) == (["account resolved"], (1, 0))
+
+    def test_page_names_the_stacks_that_have_failed_so_far(self, stacks: ListedStacks) -> None:
+        stacks.fail("Search", "Shop")
+        stacks.scan()
+        stacks.scan()
+        (page,) = stacks.account.pager.incidents.values()
+        assert f"Failed so far: Search ({REGION}), Shop ({REGION})." in json.dumps(page)
+
+    def test_denial_is_the_problem_of_one_stack(self, stacks: ListedStacks) -> None:
+        stacks.fail("Search", "Shop", error=build_client_error("AccessDenied"))
+        assert list_kinds(stacks.scan()) == ["failed new", "failed new"]
+
+    def test_stack_that_is_no_longer_scanned_stops_counting(self, stacks: ListedStacks) -> None:
+        stacks.fail("Shop")
+        stacks.scan()
+        assert stacks.scan("Billing", hours=2) == []
+        assert list_kinds(stacks.scan("Billing")) == ["account resolved"]
+
+    def test_partial_scan_does_not_end_it(self, stacks: ListedStacks) -> None:
+        stacks.fail("Shop")
+        stacks.scan()
+        stacks.fail()
+        touched = [{"logicalId": "Queue", "at": datetime.now(UTC).isoformat()}]
+        assert stacks.scan("Shop", touched=touched) == []
+
+    def test_each_role_has_its_own_incident(self, stacks: ListedStacks) -> None:
+        stacks.fail(*NAMES)
+        for name in 2 * NAMES[:2]:
+            stacks.scan(name, roleArn=f"arn:aws:iam::{ACCOUNT}:role/{name}")
+        assert stacks.account.pager.counts == (2, 2)
+
+    def test_stacks_alert_by_themselves_without_the_shared_record(self, stacks: ListedStacks) -> None:
+        stacks.account.denied.add(SHARED_RECORD)
+        stacks.fail("Shop")
+        (alert,) = stacks.scan()
+        assert alert["subject"] == f"HIGH [failed] Shop {REGION}: the scan failed (AWS was unavailable)"
+        assert (stacks.scan(), stacks.account.pager.counts) == ([], (1, 1))
+        stacks.fail()
+        assert (list_kinds(stacks.scan()), stacks.account.pager.counts) == (["resolved resolved"], (1, 0))
+
+    def test_every_scan_still_alerts_for_each_stack(self, stacks: ListedStacks) -> None:
+        stacks.alert_on_every_scan()
+        stacks.fail(*NAMES)
+        for _ in range(3):
+            assert [alert["stack"] for alert in stacks.scan() if alert["kind"] == "failed"] == list(NAMES)
+        assert stacks.account.pager.counts == (1, 1)
+
+    def test_digest_names_all_stacks_each_day(self, stacks: ListedStacks) -> None:
+        stacks.fail(*NAMES)
+        stacks.scan()
+        for _ in range(2):
+            digest = stacks.send_digest()
+            assert digest
+            assert digest["subject"] == "HIGH [digest] Driftwarden: the scan failed (3 stacks)"
+            assert (digest["exitStatus"], digest["repeat"]) == (1, True)
+            for text in (digest["text"], read_digest_page(stacks.account, digest)):
+                assert text.count("the scan failed in Billing, Search, Shop, since") == 1
+            assert stacks.scan(hours=24) == []
+        stacks.fail()
+        stacks.scan()
+        assert stacks.send_digest() is None
+
+    def test_no_output_has_a_secret_from_the_error(self, stacks: ListedStacks) -> None:
+        response = UNAVAILABLE.response | {"Error": {"Code": "Unavailable", "Message": f"token {SECRET}"}}
+        stacks.fail(*NAMES, error=ClientError(response, "DescribeStacks"))
+        outputs = [stacks.scan(), stacks.scan(), stacks.send_digest(), stacks.account.pager.requests]
+        assert all("token" in str(output) for output in (outputs[0], *outputs[2:]))
+        assert SECRET not in str([outputs, stacks.account.objects])
+
+
+class TestKnownAuthors:
+    def test_author_below_high_is_known_in_all_stacks(self, stacks: ListedStacks) -> None:
+        for name in NAMES:
+            stacks.set_timeout(name, 45, "Tuner")
+        assert [alert["stack"] for alert in stacks.scan()] == ["Billing"]
+        digest = stacks.send_digest()
+        assert digest
+        assert digest["digest"][0]["stackCount"] == 2
+
+    def test_author_of_a_high_edit_alerts_in_each_stack(self, stacks: ListedStacks) -> None:
+        for name in NAMES:
+            stacks.set_port(name, "Pipeline")
+        assert [(alert["stack"], alert["severity"]) for alert in stacks.scan()] == [
+            (n, "high") for n in NAMES
+        ]
+        assert SHARED_RECORD not in stacks.account.objects
+
+    def test_other_scanner_cannot_make_a_high_author_known(self, stacks: ListedStacks) -> None:
+        objects = stacks.account.objects
+        stacks.set_timeout("Billing", 45, "Tuner")
+        stacks.set_port("Billing", "Intruder")
+        stacks.set_port("Shop", "Pipeline")
+        stacks.scan()
+        billing, shop = (
+            json.loads(objects[f"findings/{ACCOUNT}/{REGION}/cfn.{name}.json"])["sent"]["knownAuthors"]
+            for name in ("Billing", "Shop")
+        )
+        (intruder,) = billing.values()
+        shared = json.loads(objects[SHARED_RECORD])
+        shared["sent"]["knownAuthors"] |= dict.fromkeys(shop, intruder)
+        objects[SHARED_RECORD] = json.dumps(shared).encode()
+
+        stacks.set_port("Shop", "Pipeline", is_open=False)
+        assert stacks.scan() == []
+        stacks.set_port("Shop", "Intruder")
+        assert list_kinds(stacks.scan()) == ["drift new"]
+
+    @pytest.mark.parametrize("failed_scans", [0, 1])
+    def test_undo_by_another_author_resets_all_stacks(self, stacks: ListedStacks, failed_scans: int) -> None:
+        stacks.set_timeout("Billing", 45, "Tuner")
+        stacks.scan()
+        stacks.set_timeout("Billing", 30, "OnCall")
+        stacks.account.fault = f"PutObject {SHARED_RECORD}"
+        for _ in range(failed_scans):
+            stacks.scan()
+        stacks.account.fault = ""
+        assert stacks.scan() == []
+        stacks.set_timeout("Shop", 45, "Tuner")
+        assert [alert["stack"] for alert in stacks.scan()] == ["Shop"]
+
+    def test_every_scan_alerts_for_a_known_author_and_a_service(self, stacks: ListedStacks) -> None:
+        stacks.set_timeout("Billing", 45, "Tuner")
+        stacks.scan()
+        stacks.alert_on_every_scan()
+        stacks.set_timeout("Search", 45, "Tuner")
+        stacks.set_port("Shop", "Cluster", service="elasticmapreduce")
+        for _ in range(2):
+            assert [alert["stack"] for alert in stacks.scan()] == list(NAMES)
+
+
+@pytest.mark.parametrize(("role", "alerts"), [("OnCall", 0), ("Intruder", 1)])
+def test_undo_of_a_high_edit_alerts_if_another_author_made_it(
+    stacks: ListedStacks, role: str, alerts: int
+) -> None:
+    stacks.set_port("Shop", "OnCall")
+    stacks.scan()
+    stacks.set_port("Shop", role, is_open=False)
+    texts = [alert["text"] for alert in stacks.scan()]
+    assert len(texts) == alerts
+    for text in texts:
+        assert "role Intruder" in text
+        assert "Check that the undo was intended" in text
+        assert "No action is needed" not in text
+
+
+@pytest.mark.parametrize(
+    ("service", "alerts"), [("elasticmapreduce", 0), ("fsx", 0), ("", 1), ("cloudformation", 1), ("ssm", 1)]
+)
+def test_write_of_a_service_for_its_own_resource_goes_to_the_digest(
+    stacks: ListedStacks, service: str, alerts: int
+) -> None:
+    stacks.set_port("Shop", "Cluster", service=service)
+    assert len(stacks.scan() + stacks.scan()) == alerts
+    assert bool(stacks.send_digest()) is not bool(alerts)
+
+
+def test_role_of_a_service_is_another_author_when_someone_assumes_it(stacks: ListedStacks) -> None:
+    stacks.set_port("Shop", "Cluster")
+    stacks.clock.wait(0.1)
+    stacks.set_port("Shop", "Cluster", service="elasticmapreduce")
+    assert list_kinds(stacks.scan()) == ["drift new"]
+
+
+class ConcurrentScans:
+    """Runs all scanners in threads. Each has read the shared record before any writes it."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, stacks: ListedStacks) -> None:
+        self._stacks = stacks
+        self._barrier = threading.Barrier(len(stacks.names))
+        self._lock = threading.Lock()
+        self._thread = threading.local()
+        self._call_s3 = stacks.account._call_s3
+        monkeypatch.setattr(stacks.account, "_call_s3", self._call_atomically)
+
+    def scan(self) -> list[Alert]:
+        self._stacks.clock.wait(1)
+        with ThreadPoolExecutor(len(self._stacks.names)) as pool:
+            list(pool.map(self._scan_stack, self._stacks.names))
+        return [alert for alert in self._stacks.clock.receive_alerts() if alert["topic"] == "alerts"]
+
+    def _scan_stack(self, name: str) -> None:
+        self._thread.has_read = False
+        request = {"stack": name, "region": REGION, "scheduledTime": datetime.now(UTC).isoformat()}
+        event = ScanEvent.model_validate_json(json.dumps(request | SETTINGS))
+        function = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:{name}"
+        invocation = LambdaInvocation(
+            request_id=name, account=ACCOUNT, function=function, remaining=timedelta(minutes=15)
+        )
+        with suppress(DriftwardenError):
+            run(event, invocation, ScannerEnvironment.load())
+
+    def _call_atomically(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        try:
+            with self._lock:
+                return self._call_s3(operation, request)
+        finally:
+            if request.get("Key") == SHARED_RECORD and not self._thread.has_read:
+                self._thread.has_read = True
+                self._barrier.wait(timeout=600)
+
+
+def test_twenty_scanners_at_once_lose_no_alert_and_open_one_incident(monkeypatch: pytest.MonkeyPatch) -> None:
+    stacks = ListedStacks(monkeypatch, (f"Shop{number:02}" for number in range(20)))
+    concurrent = ConcurrentScans(monkeypatch, stacks)
+    pager = stacks.account.pager
+
+    stacks.fail(*stacks.names)
+    assert list_kinds(concurrent.scan()) == ["account new"]
+    assert len(json.loads(stacks.account.objects[SHARED_RECORD])["failedStacks"]) == 20
+    assert (concurrent.scan(), len(pager.requests)) == ([], 1)
+
+    stacks.fail()
+    for name in stacks.names:
+        stacks.set_timeout(name, 45, f"Tuner{name}")
+    assert sorted(list_kinds(concurrent.scan())) == ["account resolved", *20 * ["drift new"]]
+    assert pager.counts == (1, 0)
+
+    for name, other in zip(stacks.names, reversed(stacks.names), strict=True):
+        stacks.set_timeout(name, 60, f"Tuner{other}")
+    assert concurrent.scan() == []
