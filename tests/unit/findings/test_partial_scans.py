@@ -54,7 +54,7 @@ class TestFindingsOutOfScope:
 
 class TestFindingsInScope:
     def test_are_sent_on_open_change_and_close(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_clean(), make_drifted("Other"))
+        timeline.scan(make_clean(), make_drifted("Other", path="DelaySeconds"))
         assert get_logical_ids(timeline.scan(make_drifted(), scope=QUEUE).new) == ["Queue"]
         assert timeline.scan(make_drifted(aws=90), scope=QUEUE).deferred == ["changed"]
         assert timeline.scan(make_clean(), scope=QUEUE).deferred == ["ended"]
