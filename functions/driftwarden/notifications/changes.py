@@ -303,7 +303,7 @@ def _list_identities(edit: Edit) -> tuple[str, ...]:
     author = edit.author
     if author is None:
         return (UNKNOWN_AUTHOR,)
-    keys = {writer.key or writer.name for writer in author.identities if not writer.is_service}
+    keys = {writer.key for writer in author.identities if not writer.is_service}
     is_unexplained = author.has_gaps or not author.writers
     if is_unexplained and not edit.is_pending:
         keys.add(UNKNOWN_AUTHOR)

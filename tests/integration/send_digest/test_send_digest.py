@@ -475,6 +475,31 @@ def test_corrupt_state_is_named_and_replaced(shop: WatchedStack) -> None:
     assert not run_digest(shop, DAYS[1])
 
 
+def test_outdated_objects_share_one_sentence_and_are_no_fault(shop: WatchedStack) -> None:
+    for key in (DIGEST_STATE_KEY, HISTORY, f"{DIGEST_QUEUE}a.json", f"{DIGEST_QUEUE}b.json"):
+        shop.objects[key] = b'{"schemaVersion": 1}'
+
+    (digest,) = run_digest(shop, DAYS[0])
+
+    assert ["before the upgrade" in note for note in digest["notes"]] == [True]
+    assert DigestState.parse(shop.objects[DIGEST_STATE_KEY]).problems == []
+    assert not list_queue(shop)
+
+
+def test_digest_with_drift_has_exit_status_1(shop: WatchedStack) -> None:
+    open_port(shop)
+    assert [digest["exitStatus"] for digest in run_digest(shop, DAYS[0])] == [1]
+
+
+def test_open_finding_goes_to_the_owner_that_its_stack_names(shop: WatchedStack) -> None:
+    open_port(shop)
+    shop.objects[HISTORY] = json.dumps(json.loads(shop.objects[HISTORY]) | {"owner": "web"}).encode()
+    member = {"account": ACCOUNT, "region": "us-east-1", "stack": "Shop", "roleArn": "", "statePrefix": ""}
+    shop.objects[INVENTORY] = json.dumps({"fleet": "all", "members": [member | {"owner": "ops"}]}).encode()
+
+    assert [digest["topic"] for digest in run_digest(shop, DAYS[0], OWNER_TOPICS="of-")] == ["of-web"]
+
+
 def test_invalid_event_says_what_to_send(shop: WatchedStack) -> None:
     with pytest.raises(ConfigurationError, match=r"scheduledTime.*Send \{\}"):
         run_digest(shop, event={"scheduledTime": "today"})

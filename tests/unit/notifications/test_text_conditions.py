@@ -311,6 +311,10 @@ def test_heading_of_a_cause(fields: dict[str, Any], expected: str) -> None:
             [f"{LOCATION}, changed by alice", "    Seen at T3. It has ended: undone."],
         ),
         ({"update": "reminder", "notes": ["Note."]}, [LOCATION, "    Note."]),
+        (
+            {"update": "reminder", "status": replace(STATUS, earlier_writers=("role Admin",))},
+            [f"{LOCATION}; earlier writer: role Admin"],
+        ),
         ({"update": "reminder", "type": ""}, ["  Shop, eu-west-1, account 1"]),
         ({"update": "reminder", "managed_by": "SAM"}, [f"{LOCATION}, managed by SAM"]),
         (

@@ -18,6 +18,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentRecord
 from driftwarden.findings.tracking.revisions import add_end, add_value
 from driftwarden.notifications.causes import Route
+from driftwarden.notifications.changes import ChangeReader, FindingChange
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
 from driftwarden.notifications.saving import record_authors
@@ -424,3 +425,38 @@ def test_deleted_stack(short_lived: set[StackId], level: SeverityLevel, outcome:
     sender.scan(replace(TOOL, level=level))
     sender.change(A, destroyed_at=NOW, pending_notices=[Notice(kind="stackDestroyed", message="It is gone.")])
     assert sender.scan(replace(end("removed"), level=level), remains_live=True) == outcome
+
+
+def test_change_in_a_deleted_stack_waits_for_no_author() -> None:
+    sender = Sender(fleet="all", short_lived={A})
+    sender.scan(TOOL)
+    sender.change(A, destroyed_at=NOW, pending_notices=[Notice(kind="stackDestroyed", message="It is gone.")])
+    assert sender.scan(late(UNKNOWN)) == "alert+digest"
+
+
+def read_last_change(*steps: Edit) -> FindingChange:
+    """Return the last of several changes, of which none was sent."""
+    sender = Sender()
+    for step in steps:
+        sender.add(step)
+    history = sender.histories[A]
+    return ChangeReader(history, history.findings[0], None, sender.situation.now).read_unsent().items[-1]
+
+
+@pytest.mark.parametrize(
+    ("value", "is_hidden"),
+    [(TOOL, False), (replace(ruled(TOOL), trusted_roles=("Tool",)), True), (ruled(late(UNKNOWN)), True)],
+    ids=["unsent", "hidden by a rule", "waits for a rule"],
+)
+def test_end_is_hidden_only_with_its_value(value: Edit, *, is_hidden: bool) -> None:
+    assert read_last_change(value, DEPLOY).is_hidden is is_hidden
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "resets"),
+    [(TOOL, OTHER, True), (TOOL, TOOL, False), (TOOL, late(UNKNOWN), False), (late(UNKNOWN), TOOL, False)],
+)
+def test_undo_resets_the_authors_only_if_both_are_found_and_differ(
+    first: Edit, second: Edit, *, resets: bool
+) -> None:
+    assert read_last_change(first, undo(second)).resets_authors is resets

@@ -89,7 +89,7 @@ class DigestStateStore:
     All methods raise `PublishError` if S3 fails, or if a newer release wrote the state.
 
     Attributes:
-        was_corrupt: The stored state was unusable, so an empty one replaces it.
+        was_corrupt: The stored state was corrupt. An empty one replaces it, as it does an outdated one.
     """
 
     def __init__(self, bucket: ReportBucket, day: date) -> None:
@@ -159,7 +159,7 @@ class DigestStateStore:
             return DigestState.parse(body), etag
         except InvalidObjectError as error:
             error.raise_if_newer(self._bucket.name, DIGEST_STATE_KEY)
-            self.was_corrupt = True
+            self.was_corrupt = error.condition == "corrupt"
             return DigestState(), etag
 
     def _update(self, change: Callable[[DigestState], DigestState]) -> None:

@@ -120,7 +120,7 @@ def rank_identities(writers: Sequence[Writer]) -> tuple[Writer, ...]:
     ranked.sort(key=lambda writer: (writer.is_earlier, CERTAINTIES.index(writer.certainty)))
     by_key: dict[str, Writer] = {}
     for writer in ranked:
-        by_key.setdefault(writer.key or writer.name, writer)
+        by_key.setdefault(writer.key, writer)
 
     # A caller can invent any number of sessions. They must not displace another role or user.
     identities = list(by_key.values())

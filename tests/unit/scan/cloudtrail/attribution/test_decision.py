@@ -132,7 +132,3 @@ def test_many_sessions_of_one_role_displace_no_other_identity() -> None:
 
 def test_writers_with_one_name_are_told_apart_by_key() -> None:
     assert len(rank_identities([Writer(key="a", person="job"), Writer(key="b", person="job")])) == 2
-
-
-def test_writers_without_a_key_are_told_apart_by_name() -> None:
-    assert len(rank_identities([Writer(person="ann"), Writer(person="bob")])) == 2
