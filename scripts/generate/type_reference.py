@@ -68,7 +68,9 @@ This list covers the types that are read through their own API. A revert of any 
 ## Properties that are read only if they are declared
 
 If your template omits one of these, a value that someone adds is not seen, unless it is an
-[addition](#additions).
+[addition](#additions) or a [watched field](#watched-fields). Those cover the policies and protection of a
+global table's replica only in the stack's region. An instance's SSM associations are read only if
+`SsmAssociations` declares them: one that someone adds is not seen.
 
 {declared_only}
 

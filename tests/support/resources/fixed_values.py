@@ -40,7 +40,11 @@ FIXED_VALUES: Final[Mapping[str, tuple[Mapping[str, Any], ...]]] = {
             "SSEType": "KMS",
             "PolicyType": "TargetTrackingScaling",
         },
-        {"RegionName": "eu-central-1", "BillingMode": "PAY_PER_REQUEST"},
+        {
+            "RegionName": "eu-central-1",
+            "BillingMode": "PAY_PER_REQUEST",
+            "TableArn": "arn:aws:dynamodb:eu-central-1:1:table/x",
+        },
         {
             "BillingMode": "PROVISIONED",
             "DynamicScalingInSuspended": False,

@@ -194,7 +194,6 @@ REPLICAS = {
         "rules": [{"destinations": [{"destinationTableBucketARN": arn("s3tables", "bucket/copy")}]}],
     }
 }
-ASSOCIATIONS = {"Associations": [{"Name": "AWS-RunShellScript", "AssociationId": "a-1"}]}
 CREDENTIAL = {"UserName": "ci", "Status": "Active"}
 USER_DATA = Edit(
     "EC2::Instance", "UserData", "high", "ec2:DescribeInstanceAttribute", attribute("UserData", SCRIPT)
@@ -216,14 +215,6 @@ EDITS = (
         "high",
         "ec2:DescribeInstanceAttribute",
         attribute("InstanceInitiatedShutdownBehavior", "terminate"),
-    ),
-    Edit(
-        "EC2::Instance",
-        "Associations",
-        "high",
-        "ssm:ListAssociations",
-        ASSOCIATIONS,
-        ("SSM::Association", "a-1", {}),
     ),
     Edit(
         "CodeCommit::Repository",
@@ -512,13 +503,6 @@ REPLICATOR = {"Service": "replicator.lambda.amazonaws.com"}
     ("type_name", "operation", "build", "automatic", "lookalike"),
     [
         (
-            "EC2::Instance",
-            "ssm:ListAssociations",
-            lambda name: {"Associations": [{"Name": name, "AssociationId": "a-1"}]},
-            "AWS-UpdateSSMAgent",
-            "My-AWS-UpdateSSMAgent",
-        ),
-        (
             "EFS::FileSystem",
             "efs:DescribeReplicationConfigurations",
             lambda name: {"Replications": [{"Destinations": [{"FileSystemId": name}]}]},
@@ -571,15 +555,6 @@ def test_harmless_setting_is_quiet_and_a_lookalike_is_not(
     assert watched.scan() == {}
     responses[operation] = build(lookalike)
     assert watched.scan() != {}
-
-
-def test_only_the_first_association_of_a_declared_document_is_expected(responses: StubResponses) -> None:
-    responses.update(PARENTS["EC2::Instance"][1])
-    responses["ssm:ListAssociations"] = {
-        "Associations": [{"Name": "Setup", "AssociationId": name} for name in ("a", "b")]
-    }
-    record = make_record("It", "AWS::EC2::Instance", "i-1", {"SsmAssociations": [{"DocumentName": "Setup"}]})
-    assert StubbedResource(responses, "cloudformation", record).scan() == {"Associations.b": "high"}
 
 
 @pytest.mark.parametrize(

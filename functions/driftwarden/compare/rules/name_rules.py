@@ -313,6 +313,7 @@ AWS_MANAGED_FIELDS = frozenset(
         "LastUpdateTime",
         "LastUpdatedAt",
         "LastUpdatedTime",
+        "LastUplinkReceivedAt",
         "OwnerId",
         "RevisionId",
         "UpdatedAt",

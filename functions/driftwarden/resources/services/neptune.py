@@ -9,6 +9,7 @@ from driftwarden.resources.services.rds.docdb_neptune import (
     build_instance_type,
 )
 from driftwarden.resources.services.rds.modify import UNSET_REFUSAL
+from driftwarden.resources.services.rds.parameter_groups import build_default_reader
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.converters import drop_empty_result, pick
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
@@ -68,8 +69,17 @@ DB_CLUSTER = build_cluster_type(
 GLOBAL_CLUSTER = global_cluster.build_global_cluster_type("AWS::Neptune::GlobalCluster")
 
 
-DB_CLUSTER_PARAMETER_GROUP = ResourceType(name="AWS::Neptune::DBClusterParameterGroup", follow_up=REBOOT)
-DB_PARAMETER_GROUP = ResourceType(name="AWS::Neptune::DBParameterGroup", follow_up=REBOOT)
+def _build_parameter_group_type(type_name: str) -> ResourceType:
+    return ResourceType(
+        name=type_name,
+        supplement=build_default_reader(type_name),
+        read_formats={"Parameters": 1},
+        follow_up=REBOOT,
+    )
+
+
+DB_CLUSTER_PARAMETER_GROUP = _build_parameter_group_type("AWS::Neptune::DBClusterParameterGroup")
+DB_PARAMETER_GROUP = _build_parameter_group_type("AWS::Neptune::DBParameterGroup")
 DB_SUBNET_GROUP = build_subnet_group_type("AWS::Neptune::DBSubnetGroup", "neptune")
 
 EVENT_SUBSCRIPTION = ResourceType(

@@ -31,6 +31,25 @@ INFERENCE_COMPONENT = ResourceType(
 )
 
 
+_SET_BY_SAGEMAKER = Prop(rewritten_reason="SageMaker records it", evidence=SCHEMA_DESCRIPTION)
+
+MODEL_CARD = ResourceType(name="AWS::SageMaker::ModelCard", properties={"LastModifiedBy": _SET_BY_SAGEMAKER})
+
+MODEL_PACKAGE = ResourceType(
+    name="AWS::SageMaker::ModelPackage", properties={"ModelPackageStatusDetails": _SET_BY_SAGEMAKER}
+)
+
+MONITORING_SCHEDULE = ResourceType(
+    name="AWS::SageMaker::MonitoringSchedule",
+    properties={"FailureReason": _SET_BY_SAGEMAKER, "LastMonitoringExecutionSummary": _SET_BY_SAGEMAKER},
+)
+
+PROJECT = ResourceType(
+    name="AWS::SageMaker::Project",
+    properties={"ServiceCatalogProvisionedProductDetails.ProvisionedProductStatusMessage": _SET_BY_SAGEMAKER},
+)
+
+
 NOTEBOOK_INSTANCE = ResourceType(
     name="AWS::SageMaker::NotebookInstance",
     properties={"LifecycleConfigName": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION)},

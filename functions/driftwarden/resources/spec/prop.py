@@ -66,7 +66,8 @@ class Prop:
         empty: Value to report if the response omits the property.
         error_field: Where the response says why it omits the value, which is then a gap and not a removal.
         if_declared: Read this nested field only if the template declares it, because cdkd does not capture it
-            or the service chooses a value. Not supported inside lists.
+            or the service chooses a value. A `custom_reader` must do this itself, and no other supports it
+            inside lists.
         unreadable_reason: Why no read returns the declared value, which is reported as a gap. The property is
             then read only if `response_path` or `read` is set.
         ignored_if: Given the template's properties, whether AWS ignores the declared value. Only then may a
@@ -248,3 +249,6 @@ TERRAFORM_SET: Final = Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)
 
 ASSUMED_SET: Final = Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED)
 """A list whose meaning suggests that it is unordered."""
+
+API_ONLY_FIELD: Final = Prop()
+"""An editable field that the schema lacks. If it were not declared, it would be adopted as new in AWS."""

@@ -67,7 +67,8 @@ class ResourceType:
         batches: Requests that read many resources of this type.
         custom_reader: Reads all properties, for types that `calls` cannot describe.
         pending: Where the service reports the changes that it has not applied yet.
-        supplement: For a type that Cloud Control reads, a reader of what it omits or returns in part.
+        supplement: For a type that Cloud Control reads, a reader of what it omits or returns in part. It
+            finds Cloud Control's properties under `model`.
         cloud_control_if: Properties with which a CloudFormation resource needs Cloud Control to be read.
         not_found_codes: Error codes that mean the resource does not exist. Write an ambiguous code as `Code:
             message prefix`.

@@ -31,8 +31,8 @@ class WatchedField:
     Attributes:
         source: Its response path, or a function of the read context. The order of a list is ignored.
         empty: The value if the response omits the field. Without one, an omitted field is not compared.
-        safe: Values that are never a finding. They become the expected value, so that leaving them is one.
-            `[]` stands for the removal of any element.
+        safe: Values that become the expected one without a finding, so that leaving them is one. Each is
+            safer than those before it. `[]` stands for the removal of any element.
         derived_from: The properties whose deploy can change it, besides one with the field's own name.
         owned_by: Yields the elements, or the value, that other resources declare: as they are, as
             predicates, or as ALL_ELEMENTS. An element's removal is then a finding only while it is declared.
@@ -50,6 +50,12 @@ class WatchedField:
     set_by: tuple[str, ...] = ()
     is_automatic: Callable[[Any], bool] | None = None
     is_used_by_deploys: bool = False
+
+    def is_safer(self, live: Any, stored: Any) -> bool:
+        """Return whether a value is `safe`, and the stored one is not safer still."""
+        if live not in self.safe:
+            return False
+        return stored not in self.safe[self.safe.index(live) + 1 :]
 
     def read(self, context: ResourceRead) -> Any:
         """Return the live value, or ABSENT. A list is sorted. Raises ReadError if its call was denied."""

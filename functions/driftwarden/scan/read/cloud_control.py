@@ -65,9 +65,10 @@ def _add_supplement(result: LiveResource, supplement: ResourceType, context: Rea
 
 
 def _read_with(spec: ResourceType, context: ReadContext) -> ReadResult:
-    return read_declared_type(
-        ReadContext(spec, context.record, context.access, context.siblings, context.properties)
-    )
+    service_read = ReadContext(spec, context.record, context.access, context.siblings, context.properties)
+    if "model" in context.responses:
+        service_read.responses["model"] = context.responses["model"]
+    return read_declared_type(service_read)
 
 
 def _get_resource(context: ReadContext) -> ReadResult:

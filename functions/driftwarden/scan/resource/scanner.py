@@ -293,7 +293,7 @@ class ResourceScanner:
         baseline = mask_moved_secrets(expected.baseline, record.resource_type, compared.live)
         result = ResourceScanResult(
             record=expected.record,
-            resource=_summarize_coverage(record, expected.baseline, read_context, unread),
+            resource=_summarize_coverage(record, expected.baseline, compared.live, read_context, unread),
             differences=tuple(differences),
             resolved_baseline=replace(baseline, mask=merge_masks(baseline.mask, secrets.version_mask)),
             secret_values=secrets.values,
@@ -352,10 +352,14 @@ def _merge_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceScan
 
 
 def _summarize_coverage(
-    record: ResourceState, resolved: ResolvedBaseline, read_context: ReadContext, unread: Sequence[Gap]
+    record: ResourceState,
+    resolved: ResolvedBaseline,
+    live: Properties,
+    read_context: ReadContext,
+    unread: Sequence[Gap],
 ) -> ResourceResult:
     """Return a resource's gaps, and its outcome before the differences are evaluated."""
-    denied = list_denied_gaps(read_context)
+    denied = list_denied_gaps(live, read_context)
     rejected = [
         Gap(path=(name,), reason=str(error))
         for name, error in sorted(read_context.optional_failures.items())

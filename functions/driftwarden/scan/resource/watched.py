@@ -78,7 +78,9 @@ class WatchedValues:
         if isinstance(live, list):
             return self._merge_elements(field, list_or_empty(stored), live)
         is_undeclared_by_deploy = stored == DECLARED and live == field.empty
-        if live in (DECLARED, *field.safe) or is_undeclared_by_deploy or self._is_explained(field, live):
+        if live == DECLARED or is_undeclared_by_deploy:
+            return live
+        if field.is_safer(live, stored) or self._is_explained(field, live):
             return live
         return stored
 

@@ -13,21 +13,28 @@ from driftwarden.aws.data_actions import is_data_action
 from driftwarden.aws.denials import find_denied_action
 from driftwarden.core.findings import WITHHELD_BY, Gap, RedactedResource, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Path, ReadFailure
+from driftwarden.core.model import UNKNOWN, Path, Properties, ReadFailure
+from driftwarden.core.property_paths import is_within, iter_leaves
 from driftwarden.resources.cloud_control import SERVICE
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.scan.read.context import ReadContext
 
 
-def list_denied_gaps(context: ReadContext) -> list[Gap]:
+def list_denied_gaps(live: Properties, context: ReadContext) -> list[Gap]:
     """Return a fixable gap for each value whose request failed, or that AWS replaced with an error."""
-    failures = dict(context.failures)
+    reasons = {path: str(error) for path, error in context.failures.items()}
     for name, error in sorted(context.optional_failures.items()):
         if not error.is_permanent:
-            failures[name,] = error
+            reasons[(name,)] = str(error)
+
+    # UNKNOWN matches any value, so a reader that gives no reason for it must not make it look clean.
+    explained = [*reasons, *context.unmodeled_paths, *((name,) for name in context.optional_failures)]
+    for path, leaf in iter_leaves(live):
+        if leaf is UNKNOWN and int not in map(type, path) and not is_within(path, explained):
+            reasons[path] = "AWS did not return the value. Run the scan again."
     return [
-        Gap(path=path, reason=f"{format_path(path)} not compared: {error}", fixable=True)
-        for path, error in failures.items()
+        Gap(path=path, reason=f"{format_path(path)} not compared: {reason}", fixable=True)
+        for path, reason in reasons.items()
     ]
 
 

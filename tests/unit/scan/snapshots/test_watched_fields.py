@@ -194,6 +194,43 @@ def test_safe_value_becomes_the_expected_one() -> None:
     assert scan(bucket, {}, versioning={"MFADelete": "Disabled"}) == ["MFADelete"]
 
 
+@pytest.mark.parametrize("kind", ["EC2::Subnet", "EC2::VPC"])
+def test_only_a_mode_that_blocks_less_is_a_finding(kind: str) -> None:
+    def block(mode: str) -> dict[str, Any]:
+        return {"BlockPublicAccessStates": {"InternetGatewayBlockMode": mode}}
+
+    network = watch("cloudformation", kind, block("off"))
+    assert scan(network, block("block-ingress")) == []
+    assert rate(network, block("off")) == [("BlockPublicAccess", "high")]
+    assert scan(network, block("block-bidirectional")) == []
+    assert rate(network, block("block-ingress")) == [("BlockPublicAccess", "high")]
+
+
+@both_sources
+def test_address_without_a_declared_instance_is_watched(source: str) -> None:
+    attached = {"InstanceId": "i-1", "NetworkInterfaceId": "eni-1"}
+    address = watch(source, "EC2::EIP", attached)
+    moved = {"InstanceId": "i-2", "NetworkInterfaceId": "eni-2"}
+    assert rate(address, moved) == [("NetworkInterfaceId", "high")]
+    assert scan(address, attached) == []
+    assert scan(address, {}) == ["NetworkInterfaceId"]
+
+
+def test_address_with_a_declared_instance_is_not_reported_twice() -> None:
+    declared = {"InstanceId": "i-1"}
+    address = watch("cloudformation", "EC2::EIP", declared | {"NetworkInterfaceId": "eni-1"}, declared)
+    address.live = {"InstanceId": "i-2"}
+    assert scan(address, {"InstanceId": "i-2", "NetworkInterfaceId": "eni-2"}) == ["InstanceId"]
+
+
+def test_address_leaves_quietly_with_the_resource_that_uses_it() -> None:
+    address = watch("cloudformation", "EC2::EIP", {})
+    address.siblings = [sibling("EC2::NatGateway", AllocationId="it")]
+    assert scan(address, {"NetworkInterfaceId": "eni-1"}) == []
+    address.siblings = []
+    assert scan(address, {}) == []
+
+
 def test_denied_call_keeps_the_expected_value() -> None:
     bucket = watch("cloudformation", "S3::Bucket", {}, versioning={"MFADelete": "Enabled"})
     assert scan(bucket, {}, versioning=ReadError("denied", action="s3:GetBucketVersioning")) == []

@@ -217,6 +217,14 @@ RULES: Final = (
     ),
     BuiltinRule(
         id="E-TLS-OFF",
+        types="ApiGateway::Method",
+        paths="**.InsecureSkipVerification",
+        when=triggers.turns_on,
+        level=SeverityLevel.HIGH,
+        reason="the issuer of the backend's certificate is not verified",
+    ),
+    BuiltinRule(
+        id="E-TLS-OFF",
         types="*",
         paths=(
             "**.EnforceHTTPS **.TransitEncryptionEnabled **.RequireTLS **.EncryptionInTransit "

@@ -26,7 +26,7 @@ RULES: Final = (
         paths=CREATION_MARKER,
         when=_RECREATED,
         level=SeverityLevel.HIGH,
-        reason="the resource was created again under its name: its data may be lost",
+        reason="another resource now has the name, as after a restore or a switchover: check its data",
     ),
     BuiltinRule(
         id="D-RECREATED",

@@ -18,7 +18,7 @@ from driftwarden.resources.services.apigateway.integration import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import mapping_or_empty
@@ -156,6 +156,11 @@ METHOD = ResourceType(
         "Integration.ConnectionType": Prop(default="INTERNET", evidence="Integration reference"),
         "Integration.IntegrationResponses": Prop(
             kind=ComparisonKind.SET, evidence="Integration reference: a map by status code"
+        ),
+        "Integration.TlsConfig": replace(
+            API_ONLY_FIELD,
+            initial_value={"InsecureSkipVerification": False},
+            evidence="Terraform's aws_api_gateway_integration: tls_config",
         ),
         "MethodResponses": Prop(
             read=read_method_responses,

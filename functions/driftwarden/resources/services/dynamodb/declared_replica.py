@@ -1,6 +1,8 @@
 """Complete a global table's replica with the settings that are read only if the template declares them.
 
 An example is `ResourcePolicy`. A setting that AWS does not have is None, so that it is still compared.
+
+The local replica's undeclared settings are watched fields instead, because cdkd's capture lacks them.
 """
 
 from __future__ import annotations
@@ -26,7 +28,8 @@ from driftwarden.resources.services.dynamodb.settings import (
 )
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.responses import InconsistentNotFoundError
+from driftwarden.resources.spec.responses import InconsistentNotFoundError, get_path
+from driftwarden.resources.spec.watched import WatchedField
 
 _REPLICA_READERS: Final[Mapping[str, Callable[[Table], Any]]] = {
     "DeletionProtectionEnabled": build_path_reader("DeletionProtectionEnabled"),
@@ -37,6 +40,8 @@ _REPLICA_READERS: Final[Mapping[str, Callable[[Table], Any]]] = {
 }
 _UNCAPTURED_FIELDS: Final = {INSIGHTS: "Mode", "PointInTimeRecoverySpecification": "RecoveryPeriodInDays"}
 """Fields of replica settings that cdkd does not capture."""
+_DEFAULT_RECOVERY_DAYS: Final = 35
+"""From the PointInTimeRecoverySpecification reference. It also stands for recovery that is off."""
 
 
 def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:
@@ -48,7 +53,9 @@ def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, 
         replica: The element of `Replicas` as read so far.
     """
     region = replica["Region"]
-    declared = index_by("Region", context.properties.get("Replicas")).get(region, {})
+    declared = _get_declared_replica(context, region)
+    # The watched field `RecoveryPeriodInDays` reads these.
+    context.responses.setdefault("replicas", []).append(replica)
     replica = _drop_uncaptured_fields(replica, declared)
     unread = declared.keys() - replica.keys()
     indexes = index_by("IndexName", declared.get("GlobalSecondaryIndexes"))
@@ -74,6 +81,41 @@ def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, 
             _read_replica_indexes(context, regional_table, region, indexes, already_read) or ABSENT
         )
     return {name: value for name, value in {**replica, **result}.items() if value is not ABSENT}
+
+
+def _get_declared_replica(context: ResourceRead, region: str) -> Mapping[str, Any]:
+    return index_by("Region", context.properties.get("Replicas")).get(region, {})
+
+
+def watch_local_setting(name: str, path: str, **options: Any) -> WatchedField:
+    """Declare a setting of the local replica that is watched unless it is compared as a property.
+
+    Args:
+        name: The setting's field in `Replicas`.
+        path: Its path in the table's description.
+        **options: Other attributes of the `WatchedField`.
+    """
+
+    def read_setting(context: ResourceRead) -> Any:
+        is_declared = name in _get_declared_replica(context, context.region)
+        # A capture has the deletion protection at its top level.
+        is_captured = name == "DeletionProtectionEnabled" and context.record.cdkd_capture is not None
+        if is_declared or is_captured:
+            return ABSENT
+        return context.get(path)
+
+    return WatchedField(read_setting, derived_from=("Replicas", name), **options)
+
+
+def read_undeclared_recovery_periods(context: ResourceRead) -> dict[str, int]:
+    """Return the days of point-in-time recovery by region, for the replicas whose template omits them."""
+    path = "PointInTimeRecoverySpecification.RecoveryPeriodInDays"
+    periods = {}
+    for replica in context.responses.get("replicas", ()):
+        if get_path(_get_declared_replica(context, replica["Region"]), path) is ABSENT:
+            recovery = replica.get("PointInTimeRecoverySpecification", {})
+            periods[replica["Region"]] = recovery.get("RecoveryPeriodInDays", _DEFAULT_RECOVERY_DAYS)
+    return periods
 
 
 def _drop_uncaptured_fields(replica: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:

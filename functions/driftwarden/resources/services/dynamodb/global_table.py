@@ -6,6 +6,10 @@ from typing import Any
 
 from driftwarden.resources.services.dynamodb import changes, replicas, settings
 from driftwarden.resources.services.dynamodb.children import GLOBAL_TABLE_CHILDREN
+from driftwarden.resources.services.dynamodb.declared_replica import (
+    read_undeclared_recovery_periods,
+    watch_local_setting,
+)
 from driftwarden.resources.services.dynamodb.global_capacity import list_suspended_scaling
 from driftwarden.resources.services.dynamodb.global_reader import (
     read_global_table,
@@ -17,7 +21,7 @@ from driftwarden.resources.services.dynamodb.warm_throughput import (
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.identity import LiveAttribute
-from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import BUG_REPORT, NOT_IN_RESPONSE, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
@@ -53,6 +57,8 @@ _REPLICAS = CustomWrite(
     can_unset=False,
 )
 
+_IF_DECLARED = Prop(if_declared=True)
+
 GLOBAL_TABLE = ParentType(
     name="AWS::DynamoDB::GlobalTable",
     read_formats={"Replicas": 1},
@@ -76,7 +82,22 @@ GLOBAL_TABLE = ParentType(
         Call("DescribeScalableTargets", service="application-autoscaling"),
         Call("DescribeScalingPolicies", service="application-autoscaling"),
     ),
-    non_schema_fields={"SuspendedScaling": WatchedField(list_suspended_scaling, safe=([],))},
+    non_schema_fields={
+        "LocalDeletionProtection": watch_local_setting(
+            "DeletionProtectionEnabled", "DeletionProtectionEnabled", safe=(True,)
+        ),
+        "LocalDisassociationProtection": watch_local_setting(
+            "DisassociationProtectionEnabled", "DisassociationProtectionEnabled", safe=(True,)
+        ),
+        "LocalKmsKeyId": watch_local_setting(
+            "SSESpecification", "SSEDescription.KMSMasterKeyArn", empty="", safe=("",)
+        ),
+        "LocalReplicationMode": watch_local_setting(
+            "GlobalTableSettingsReplicationMode", "GlobalTableSettingsReplicationMode"
+        ),
+        "RecoveryPeriodInDays": WatchedField(read_undeclared_recovery_periods, derived_from=("Replicas",)),
+        "SuspendedScaling": WatchedField(list_suspended_scaling, safe=([],)),
+    },
     creation_marker="TableId",
     custom_reader=read_global_table,
     retryable_codes=("LimitExceededException",),
@@ -97,6 +118,7 @@ GLOBAL_TABLE = ParentType(
             controlled_by=resolve_index_warm_throughput,
             survives_deploy=True,
         ),
+        "GlobalTableWitnesses": _IF_DECLARED,
         "LocalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
         "Replicas": Prop(
             kind=KeyedList(("Region",)),
@@ -107,8 +129,18 @@ GLOBAL_TABLE = ParentType(
             ),
             evidence=TERRAFORM,
         ),
+        "Replicas.*.ContributorInsightsSpecification.Mode": _IF_DECLARED,
+        "Replicas.*.DeletionProtectionEnabled": _IF_DECLARED,
+        "Replicas.*.DisassociationProtectionEnabled": _IF_DECLARED,
         "Replicas.*.GlobalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
+        "Replicas.*.GlobalTableSettingsReplicationMode": _IF_DECLARED,
+        "Replicas.*.KMSMasterKeyId": API_ONLY_FIELD,
         "Replicas.*.KinesisStreamSpecification": Prop(dependent_actions=("kinesis:PutRecords",)),
+        "Replicas.*.ReadOnDemandThroughputSettings": _IF_DECLARED,
+        "Replicas.*.ReadProvisionedThroughputSettings.ReadCapacityUnits": _IF_DECLARED,
+        "Replicas.*.ReplicaStreamSpecification": _IF_DECLARED,
+        "Replicas.*.ResourcePolicy": _IF_DECLARED,
+        "Replicas.*.TableClass": _IF_DECLARED,
         "StreamSpecification": Prop(
             write=changes.STREAM,
             warn="the stream is closed; consumers must switch to the new stream ARN",
@@ -120,6 +152,7 @@ GLOBAL_TABLE = ParentType(
             warn=changes.TTL_WARNING,
         ),
         "TimeToLiveSpecification.AttributeName": changes.TTL_ATTRIBUTE,
+        "VectorIndexes": _IF_DECLARED,
         "WarmThroughput": Prop(
             controlled_by=resolve_warm_throughput, survives_deploy=True, evidence=BUG_REPORT
         ),

@@ -12,7 +12,7 @@ from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup
 from driftwarden.resources.spec.types import ResourceType
@@ -35,8 +35,9 @@ _DISASSOCIATE: Final = Write("DisassociateAddress", {"AssociationId": "{main.Ass
 
 
 def _read_interface(context: ResourceRead) -> Any:
-    """Return the interface with the address, unless `InstanceId` shows it or an AWS service manages it."""
-    if context.get("InstanceId", "") or context.get("ServiceManaged", ""):
+    """Return the interface with the address, unless its instance is compared or an AWS service manages it."""
+    is_instance_compared = context.get("InstanceId", "") and stack_expects("InstanceId")(context)
+    if is_instance_compared or context.get("ServiceManaged", ""):
         return ABSENT
     return context.get("NetworkInterfaceId")
 
@@ -75,9 +76,10 @@ ADDRESS = ResourceType(
     calls=(Call("DescribeAddresses", {"AllocationIds": ["{id.1}"]}, result_path="Addresses.0"),),
     batches=(build_id_batch("Addresses", "AllocationId", "allocation-id", "{id.1}"),),
     uncaptured=("Tags",),
+    read_formats={"NetworkInterfaceId": 1},
     non_schema_fields={
         "NetworkInterfaceId": WatchedField(
-            _read_interface, empty="", safe=("",), derived_from=("InstanceId",), owned_by=_find_address_users
+            _read_interface, empty="", derived_from=("InstanceId",), owned_by=_find_address_users
         ),
     },
     properties={

@@ -10,7 +10,6 @@ from driftwarden.resources.services.applicationautoscaling import match_resource
 from driftwarden.resources.services.ec2 import instance_parts as parts
 from driftwarden.resources.services.ec2.common import TAGS
 from driftwarden.resources.spec.attached_values import attached_by
-from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import follows
@@ -106,7 +105,12 @@ def _find_declared_addresses(record: ResourceState, stack: SiblingLookup) -> Ite
 # Only Cloud Control updates these properties (AWS::EC2::Instance reference: "some interruptions").
 _RESTART_WARNING = "the instance is stopped and restarted, and its instance store data is lost"
 
-INSTANCE = ParentType(
+_POD_ADDRESSES: Final = Prop(
+    rewritten_reason="Kubernetes assigns and releases the addresses of its pods",
+    evidence='Amazon EKS Best Practices Guide, "Amazon VPC CNI"',
+)
+
+INSTANCE = ResourceType(
     name="AWS::EC2::Instance",
     deploy_inputs=("AdditionalInfo", "PropagateTagsToVolumeOnCreation"),
     attributes={
@@ -156,8 +160,16 @@ INSTANCE = ParentType(
         "CreditSpecification": ("InstanceType",),
         "SecurityGroups": ("SecurityGroupIds",),
     },
-    children=(parts.ADDED_ASSOCIATIONS,),
-    read_formats={"InstanceInitiatedShutdownBehavior": 1, "UserData": 1},
+    read_formats=dict.fromkeys(
+        (
+            "BlockDeviceMappings",
+            "InstanceInitiatedShutdownBehavior",
+            "NetworkInterfaces",
+            "UserData",
+            "Volumes",
+        ),
+        1,
+    ),
     uncaptured=("HostId", "SsmAssociations", "UserData", "Volumes"),
     non_schema_fields={
         "AttachedInterfaces": WatchedField(
@@ -272,6 +284,10 @@ INSTANCE = ParentType(
             evidence=TERRAFORM,
             owned_by=_find_attached_interfaces,
         ),
+        "NetworkInterfaces.*.Ipv6AddressCount": _POD_ADDRESSES,
+        "NetworkInterfaces.*.Ipv6Addresses": _POD_ADDRESSES,
+        "NetworkInterfaces.*.PrivateIpAddresses": _POD_ADDRESSES,
+        "NetworkInterfaces.*.SecondaryPrivateIpAddressCount": _POD_ADDRESSES,
         "PlacementGroupName": Prop(non_empty(), response_path="Placement.GroupName"),
         "PrivateDnsNameOptions": Prop(
             drop_empty_result(
@@ -313,8 +329,7 @@ INSTANCE = ParentType(
             evidence="RunInstances reference",
         ),
         "Volumes": Prop(
-            parts.convert_volumes,
-            response_path="BlockDeviceMappings",
+            read=parts.read_volumes,
             kind=ComparisonKind.AT_LEAST,
             owned_by=_find_sibling_volumes,
             evidence=RECORDED,

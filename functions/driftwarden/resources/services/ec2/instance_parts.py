@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy
 from driftwarden.resources.spec.converters import map_items, pick, pluck, to_camel_case
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
@@ -22,15 +20,38 @@ _pick_volume_fields = pick(
 def list_volume_ids(context: ResourceRead) -> Any:
     """Return the ids of the attached EBS volumes, or ABSENT if there are none."""
     mappings = context.get("main.BlockDeviceMappings", [])
-    return [volume["VolumeId"] for volume in convert_volumes(mappings)] or ABSENT
+    return [volume["VolumeId"] for volume in _convert_volumes(mappings)] or ABSENT
 
 
 def read_block_devices(context: ResourceRead) -> list[dict[str, Any]]:
     """Return the block device mappings, with size and encryption from DescribeVolumes."""
     volumes = {item.get("VolumeId"): item for item in context.get("volumes", [])}
+    return [_convert_block_device(mapping, volumes) for mapping in _list_own_mappings(context)]
+
+
+def read_volumes(context: ResourceRead) -> Any:
+    """Return the `Volumes` property, including the root volume."""
+    if context.get("BlockDeviceMappings") is ABSENT:
+        return ABSENT
+    return _convert_volumes(_list_own_mappings(context))
+
+
+def _list_own_mappings(context: ResourceRead) -> list[Mapping[str, Any]]:
+    """Return the block device mappings, without the undeclared ones that AWS services and Kubernetes add."""
+    managed = {volume.get("VolumeId") for volume in context.get("volumes", []) if _is_managed_volume(volume)}
+    expected = _list_expected(context, "BlockDeviceMappings", "DeviceName")
+    expected += _list_expected(context, "Volumes", "Device")
     return [
-        _convert_block_device(mapping, volumes) for mapping in context.get("main.BlockDeviceMappings", [])
+        mapping
+        for mapping in context.get("BlockDeviceMappings", [])
+        if get_path(mapping, "Ebs.VolumeId") not in managed or mapping.get("DeviceName") in expected
     ]
+
+
+def _list_expected(context: ResourceRead, name: str, field: str) -> list[str]:
+    """Return one field of each element that the template or cdkd's capture has in a list property."""
+    elements = (*get_list(context.properties, name), *get_list(context.record.baseline, name))
+    return [str(get_path(element, field)) for element in elements]
 
 
 def _convert_block_device(
@@ -45,7 +66,7 @@ def _convert_block_device(
     return result
 
 
-def convert_volumes(mappings: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+def _convert_volumes(mappings: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Convert block device mappings to the Volumes property, including the root volume."""
     return [
         {"Device": mapping.get("DeviceName"), "VolumeId": mapping["Ebs"]["VolumeId"]}
@@ -62,9 +83,26 @@ _MANAGED_INTERFACE: Final = re.compile(r"aws-K8S-|aws-k8s-|arn:[\w-]+:ecs:")
 """The start of the description of an interface that the VPC CNI plugin or ECS attaches."""
 
 
+def _is_managed_volume(volume: Mapping[str, Any]) -> bool:
+    has_managed_tag = any(tag.get("Key") in _MANAGED_VOLUME_TAGS for tag in volume.get("Tags", ()))
+    return has_managed_tag or get_path(volume, "Operator.Managed") is True
+
+
+def _list_own_interfaces(context: ResourceRead) -> list[Mapping[str, Any]]:
+    """Return the interfaces, without the undeclared ones that AWS services and Kubernetes attach."""
+    expected = ["0", *_list_expected(context, "NetworkInterfaces", "DeviceIndex")]
+    own = []
+    for interface in context.get("NetworkInterfaces", []):
+        has_managed_description = _MANAGED_INTERFACE.match(interface.get("Description", ""))
+        is_managed = has_managed_description or get_path(interface, "Operator.Managed") is True
+        if not is_managed or str(get_path(interface, "Attachment.DeviceIndex")) in expected:
+            own.append(interface)
+    return own
+
+
 def read_root_volume(context: ResourceRead) -> Any:
     """Return the id of the root volume, or ABSENT if there is none."""
-    for volume in convert_volumes(context.get("BlockDeviceMappings", [])):
+    for volume in _convert_volumes(context.get("BlockDeviceMappings", [])):
         if volume["Device"] == context.get("RootDeviceName"):
             return volume["VolumeId"]
     return ABSENT
@@ -92,32 +130,21 @@ def list_elastic_ips(context: ResourceRead) -> list[dict[str, str]]:
 
 def list_attached_volumes(context: ResourceRead) -> Any:
     """Return the ids of the other volumes, except for those that AWS services and Kubernetes attach."""
-    skipped = {read_root_volume(context)}
-    for volume in context.get("volumes", []):
-        has_managed_tag = any(tag.get("Key") in _MANAGED_VOLUME_TAGS for tag in volume.get("Tags", ()))
-        if has_managed_tag or get_path(volume, "Operator.Managed") is True:
-            skipped.add(volume.get("VolumeId"))
-
-    attached = [volume["VolumeId"] for volume in convert_volumes(context.get("BlockDeviceMappings", []))]
-    described = context.get("volumes")
-    if described is ABSENT and attached:
+    attached = [volume["VolumeId"] for volume in _convert_volumes(_list_own_mappings(context))]
+    if attached and context.get("volumes") is ABSENT:
         return UNKNOWN  # A volume was deleted between the two requests.
-    return [volume_id for volume_id in attached if volume_id not in skipped]
+    return [volume_id for volume_id in attached if volume_id != read_root_volume(context)]
 
 
 def list_attached_interfaces(context: ResourceRead) -> list[str]:
     """Return the ids of the secondary interfaces, unless the template declares its interfaces."""
     if "NetworkInterfaces" in context.properties:
         return []
-    found = []
-    for interface in context.get("NetworkInterfaces", []):
-        is_managed = (
-            _MANAGED_INTERFACE.match(interface.get("Description", ""))
-            or get_path(interface, "Operator.Managed") is True
-        )
-        if get_path(interface, "Attachment.DeviceIndex") != 0 and not is_managed:
-            found.append(interface.get("NetworkInterfaceId"))
-    return found
+    return [
+        interface.get("NetworkInterfaceId", "")
+        for interface in _list_own_interfaces(context)
+        if get_path(interface, "Attachment.DeviceIndex") != 0
+    ]
 
 
 _INTERFACE: Final = pick(
@@ -134,7 +161,7 @@ _ATTACHMENT: Final = pick("DeleteOnTermination", "EnaSrdSpecification", DeviceIn
 
 def read_network_interfaces(context: ResourceRead) -> Any:
     """Return the attached interfaces, with the address counts that CloudFormation declares."""
-    interfaces = context.get("main.NetworkInterfaces", [])
+    interfaces = _list_own_interfaces(context)
     is_running = context.get("main.State.Name", "") == "running"
     return [_convert_interface(interface, is_running) for interface in interfaces] or ABSENT
 
@@ -185,6 +212,8 @@ ASSOCIATIONS: Final = Call(
     service="ssm",
     when=stack_expects("SsmAssociations"),
 )
+"""This filter returns only the associations that were created with the deprecated `InstanceId` parameter, as
+those of `SsmAssociations` are (ListAssociations reference). One with `Targets` is not read."""
 ASSOCIATION: Final = Call("DescribeAssociation", service="ssm")
 
 
@@ -206,42 +235,3 @@ def _read_ssm_association(summary: Mapping[str, Any], context: ResourceRead) -> 
     if parameters:
         association["AssociationParameters"] = parameters
     return association
-
-
-_MANAGEMENT_DOCUMENTS: Final = (
-    "AWS-GatherSoftwareInventory",
-    "AWS-UpdateSSMAgent",
-    "AWSQuickSetup-",
-    "AmazonGuardDuty-",
-    "AmazonInspector2-",
-)
-"""Prefixes of the documents that Quick Setup, GuardDuty and Inspector associate.
-
-No customer's document can start with `aws` or `amazon` (CreateDocument reference).
-"""
-
-
-def _is_expected_association(association: Child, read: ChildRead) -> bool:
-    """Match AWS's own associations, and the first one of each document in `SsmAssociations`."""
-    document = association["Name"]
-    if document.startswith(_MANAGEMENT_DOCUMENTS):
-        return True
-    declared = [get_path(item, "DocumentName") for item in get_list(read.properties, "SsmAssociations")]
-    same_document = [other for other in read.fetch(_LIST_ASSOCIATIONS) if other["Name"] == document]
-    return association in same_document[: declared.count(document)]
-
-
-_LIST_ASSOCIATIONS: Final = replace(ASSOCIATIONS, when=None, cached_path="associations")
-
-ADDED_ASSOCIATIONS: Final = ChildCollection(
-    name="Associations",
-    calls=(_LIST_ASSOCIATIONS,),
-    identity="AssociationId",
-    omit=("LastExecutionDate", "Overview"),
-    declared_by=(DeclaredBy("AWS::SSM::Association"),),
-    is_implicit=_is_expected_association,
-    is_optional=True,
-    created_by="CreateAssociation",
-    effect="An added association runs a document on the instance",
-    removal="an association can have other targets",
-)

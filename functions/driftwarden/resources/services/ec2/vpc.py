@@ -88,7 +88,7 @@ def _watch_public_access_block(id_property: str) -> WatchedField:
     """Declare the mode of VPC Block Public Access, which an exclusion can lift for one VPC or subnet."""
     return WatchedField(
         "BlockPublicAccessStates.InternetGatewayBlockMode",
-        safe=("block-bidirectional",),
+        safe=("block-ingress", "block-bidirectional"),
         owned_by=attached_by("AWS::EC2::VPCBlockPublicAccessExclusion", id_property),
     )
 

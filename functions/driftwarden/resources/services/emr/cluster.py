@@ -13,6 +13,8 @@ from driftwarden.resources.services.emr.instances import (
     GroupOrFleet,
     convert_configuration,
     read_instances,
+    read_undeclared_auto_termination,
+    read_undeclared_settings,
     uses_fleets,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -31,6 +33,7 @@ from driftwarden.resources.spec.sources import (
 )
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside
+from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
 
 _CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
@@ -191,6 +194,12 @@ CLUSTER = ResourceType(
     ),
     uncaptured=("AutoTerminationPolicy", "ManagedScalingPolicy"),
     read_formats={"AutoTerminationPolicy": 1, "ManagedScalingPolicy": 1},
+    non_schema_fields={
+        "AutoTerminate": WatchedField(
+            read_undeclared_auto_termination, safe=(False,), derived_from=("Instances",)
+        ),
+        "InstanceSettings": WatchedField(read_undeclared_settings, empty={}, derived_from=("Instances",)),
+    },
     properties={
         "AdditionalInfo": Prop(unreadable_reason="no API returns it", evidence="Cluster reference"),
         "Applications": Prop(empty=[], kind=ComparisonKind.SET, evidence=TERRAFORM),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final, Literal
 
+from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.converters import (
     ConvertFunction,
@@ -127,15 +128,21 @@ def _group_by_role(
     result: dict[str, Any] = {}
     for entry in entries:
         role = entry.get(f"{kind}Type")
+        fields = convert(entry) | _read_declared_fields(entry, kind, _find_declaration(entry, kind, declared))
         if role in ("MASTER", "CORE"):
-            name = f"{role.capitalize()}{kind}"
-            result[name] = convert(entry) | _read_declared_fields(entry, kind, declared.get(name, {}))
+            result[f"{role.capitalize()}{kind}"] = fields
         elif role == "TASK":
-            name = f"Task{kind}s"
-            same = (item for item in declared.get(name, ()) if item.get("Name") == entry.get("Name"))
-            declared_fields = _read_declared_fields(entry, kind, next(same, {}))
-            result.setdefault(name, []).append(convert(entry) | declared_fields)
+            result.setdefault(f"Task{kind}s", []).append(fields)
     return result
+
+
+def _find_declaration(entry: Mapping[str, Any], kind: GroupOrFleet, instances: Mapping[str, Any]) -> Any:
+    """Return the part of `Instances` that declares a group or fleet, or `{}`."""
+    role = str(entry.get(f"{kind}Type"))
+    if role != "TASK":
+        return instances.get(f"{role.capitalize()}{kind}", {})
+    tasks = instances.get(f"Task{kind}s", ())
+    return next((item for item in tasks if item.get("Name") == entry.get("Name")), {})
 
 
 def _restore_cluster_placeholder(response: Any, cluster: str) -> Any:
@@ -157,6 +164,41 @@ def _read_declared_fields(
         for name, read in _READERS_IF_DECLARED[kind].items()
         if name in declared
     }
+
+
+_EDITABLE_SETTINGS: Final = (
+    "AutoScalingPolicy",
+    "Configurations",
+    "InstanceTypeConfigs",
+    "ResizeSpecifications",
+)
+"""Those that ModifyInstanceGroups, ModifyInstanceFleet and PutAutoScalingPolicy change."""
+
+
+def read_undeclared_settings(context: ResourceRead) -> dict[str, Any]:
+    """Return the editable settings that the template omits, by the id of their group or fleet.
+
+    A task group or fleet that `Instances` lacks is left out, because another resource declares it.
+    """
+    instances = context.get("props.Instances", {})
+    kinds: dict[GroupOrFleet, str] = {"InstanceGroup": "groups", "InstanceFleet": "fleets"}
+    settings = {}
+    for kind, result_key in kinds.items():
+        for entry in context.get(result_key, []):
+            declared = _find_declaration(entry, kind, instances)
+            if entry.get(f"{kind}Type") == "TASK" and not declared:
+                continue
+            for name, read in _READERS_IF_DECLARED[kind].items():
+                if name in _EDITABLE_SETTINGS and name not in declared and (value := read(entry, ())):
+                    settings[f"{entry.get('Id')} {name}"] = value
+    return settings
+
+
+def read_undeclared_auto_termination(context: ResourceRead) -> Any:
+    """Return whether the cluster ends after its last step, unless the template says so."""
+    if context.get("props.Instances.KeepJobFlowAliveWhenNoSteps") is not ABSENT:
+        return ABSENT
+    return context.get("AutoTerminate")
 
 
 def read_instances(context: ResourceRead) -> dict[str, Any]:

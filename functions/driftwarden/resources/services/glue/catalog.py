@@ -15,7 +15,7 @@ from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
 from driftwarden.resources.spec.converters import omit_field, pick_with_defaults, tag_map
-from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.prop import API_ONLY_FIELD, TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
@@ -222,6 +222,7 @@ TABLE = ResourceType(
         ),
         "TableInput.Parameters.recordCount": _CRAWLER_STATISTIC,
         "TableInput.Parameters.sizeKey": _CRAWLER_STATISTIC,
+        "TableInput.StorageDescriptor.AdditionalLocations": API_ONLY_FIELD,
         "TableInput.StorageDescriptor.Columns.*.Parameters": Prop(
             controlled_by=accept_if(_is_iceberg_annotation),
             evidence="Apache Iceberg's IcebergToGlueConverter",
