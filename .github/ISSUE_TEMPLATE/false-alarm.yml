@@ -19,28 +19,30 @@ body:
     validations:
       required: true
   - type: textarea
-    id: explain
+    id: diagnostics
     attributes:
-      label: Output of explain
-      description: Run `driftwarden explain ID --verbose` with the finding's id, and paste all of the output.
+      label: Diagnostics
+      description: Run `driftwarden drift STACK --format diagnostics`, and paste the output. It has no names, ids or values.
       render: text
     validations:
       required: true
   - type: textarea
+    id: explain
+    attributes:
+      label: Output of explain (optional)
+      description: Run `driftwarden explain ID --verbose` with the finding's id, and paste all of the output. It has names and values.
+      render: text
+  - type: textarea
     id: template
     attributes:
-      label: Template
+      label: Template (optional)
       description: Paste the resource from the stack's template, with the parameters that it uses. For cdkd, paste its entry in the state.
       render: yaml
-    validations:
-      required: true
   - type: input
     id: version
     attributes:
-      label: Version
-      description: Paste the output of `driftwarden --version`. If your deployment has another version, add that too.
-    validations:
-      required: true
+      label: Version of your deployment (optional)
+      description: Give it only if it differs from the one in the diagnostics.
   - type: dropdown
     id: source
     attributes:

@@ -21,6 +21,12 @@ body:
       label: smoke-report.json (optional)
       description: This long file has the logs and what AWS answered. It helps us to fix a failed check.
   - type: textarea
+    id: diagnostics
+    attributes:
+      label: Diagnostics (optional)
+      description: If the account has other stacks, paste the output of `driftwarden drift --all --format diagnostics`.
+      render: text
+  - type: textarea
     id: account
     attributes:
       label: What kind of account is it?

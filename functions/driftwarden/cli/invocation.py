@@ -25,10 +25,12 @@ class Invocation:
 
     Attributes:
         confirmations: How many times the user has answered yes. `--interactive` runs several commands.
+        is_quiet: Print only documents, and the error that ends the command.
     """
 
     def __init__(self) -> None:
         self.confirmations = 0
+        self.is_quiet = False
         self._clients: dict[tuple[str | None, str | None], Clients] = {}
 
     def get_clients(self, profile: str | None, region: str | None = None) -> Clients:
@@ -48,20 +50,25 @@ class Invocation:
     def create_output(self, *, json: bool) -> ConsoleOutput:
         from driftwarden.cli.output.console import ConsoleOutput
 
-        return ConsoleOutput(json=json, redactor=self.redactor, on_confirm=self._count_confirmation)
+        return ConsoleOutput(
+            json=json, redactor=self.redactor, on_confirm=self._count_confirmation, is_quiet=self.is_quiet
+        )
 
     def _count_confirmation(self) -> None:
         self.confirmations += 1
 
     def warn(self, text: str) -> None:
-        self._problem_output.warn(text)
+        if not self.is_quiet:
+            self._problem_output.warn(text)
 
     def print_exception(self, error: Exception) -> None:
         self._problem_output.print_error(*_describe_error(error))
 
     @cached_property
     def _problem_output(self) -> ConsoleOutput:
-        return self.create_output(json=False)
+        from driftwarden.cli.output.console import ConsoleOutput
+
+        return ConsoleOutput(json=False, redactor=self.redactor)
 
 
 def _describe_error(error: Exception) -> Sequence[str]:

@@ -17,6 +17,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import NO_SUCH_KEY_CODES, get_error_code
+from driftwarden.aws.failures import log_failure
 from driftwarden.core.errors import StateBucketNotFound, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
 from driftwarden.core.model import StateOrigin
@@ -203,6 +204,7 @@ class StateBucket:
                 key=key,
                 owner_confirmed=self._owner_confirmed,
             )
+            log_failure(f"s3:{operation}", error)
             raise translate_s3_error(error, call) from error
 
     @property

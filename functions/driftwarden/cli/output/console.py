@@ -48,12 +48,21 @@ _HANGING_INDENT: Final = 4
 
 
 class ConsoleOutput:
-    """Writer for a command's stdout and stderr that redacts secrets. With `json`, text goes to stderr."""
+    """Writer for a command's stdout and stderr that redacts secrets.
+
+    With `json`, text goes to stderr. With `is_quiet`, text is dropped and only documents are written.
+    """
 
     def __init__(
-        self, *, json: bool, redactor: Redactor, on_confirm: Callable[[], None] | None = None
+        self,
+        *,
+        json: bool,
+        redactor: Redactor,
+        on_confirm: Callable[[], None] | None = None,
+        is_quiet: bool = False,
     ) -> None:
         self.json = json
+        self._is_quiet = is_quiet
         self._on_confirm = on_confirm
         self._verbose = False
         self._redactor = redactor
@@ -220,6 +229,8 @@ class ConsoleOutput:
                 self._bar = None
 
     def _print(self, console: Console, line: StyledLine) -> None:
+        if self._is_quiet:
+            return
         text = self._redactor.sanitize_text(line.text)
         style = _STYLES[line.style]
         if not console.is_terminal:

@@ -12,6 +12,7 @@ from functools import cache
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.failures import log_failure
 from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import ReadError, log_internal_error
 from driftwarden.core.model import (
@@ -97,6 +98,8 @@ def run_read(context: ReadContext) -> ReadResult:
         result = DeletedResource()
     else:
         result = _run_reader(context)
+    if isinstance(result, ReadFailure) and result.operation:
+        log_failure(result.operation, result.code)  # It can also come from a successful response.
 
     # If we are unsure of the form of the id, "not found" does not prove a deletion.
     if not record.id_verified and _may_be_wrong_id(result, context):

@@ -8,7 +8,6 @@ that builds the response to that alarm's own request from its item in the batch 
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
@@ -16,6 +15,7 @@ from typing import Any, Final, TypeAlias
 
 from botocore.exceptions import BotoCoreError, ClientError
 
+from driftwarden.aws.failures import log_failure
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
@@ -23,8 +23,6 @@ from driftwarden.resources.spec.responses import get_path
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.prefetch_cache import PrefetchedResponses
-
-log = logging.getLogger(__name__)
 
 _CALLS_PER_PAGE: Final = 4
 """An unfiltered listing can be long, so read one page per this many calls that it could save."""
@@ -59,7 +57,7 @@ class BatchRequest:
                 if not remaining or number == self._page_limit:
                     break
         except (BotoCoreError, ClientError, AttributeError, LookupError, TypeError, ValueError) as error:
-            log.debug("Batch call %s:%s failed: %r", self.service, self.batch.operation, error)
+            log_failure(f"{self.service}:{self.batch.operation}", error)
 
     def _fetch_pages(self) -> Iterator[Mapping[str, Any]]:
         operation = self.batch.operation

@@ -25,6 +25,7 @@ from driftwarden.aws.error_codes import (
     get_error_code,
     get_error_message,
 )
+from driftwarden.aws.failures import log_failure
 from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.aws.validation.checks import EMPTY_BODY
 from driftwarden.core.advice import CHECK_DECLARATION
@@ -109,8 +110,10 @@ class CallSender:
                         raise InconsistentNotFoundError(f"{service}:{operation}", code) from error
                     raise ResourceDeletedError from error
                 if code not in THROTTLING_CODES or not retries_left:
+                    log_failure(f"{service}:{operation}", error)
                     raise wrap_client_error(error, service, declared, code, record) from error
             except BotoCoreError as error:
+                log_failure(f"{service}:{operation}", error)
                 raise _wrap_botocore_error(error, f"{service}:{operation}", record) from error
         raise AssertionError("unreachable: the last attempt returns or raises")
 

@@ -12,6 +12,7 @@ from urllib3.exceptions import HTTPError
 
 from driftwarden.aws.denials import find_denied_action, format_config_advice, format_key_advice
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
+from driftwarden.aws.failures import log_failure
 from driftwarden.core.errors import ConfigurationError, ValueUnavailable
 from driftwarden.core.installation import join_advice
 from driftwarden.core.text_files import decode_text
@@ -49,8 +50,10 @@ def download_definition(access: ReadAccess, location: Mapping[str, str], deploye
     except ConfigurationError:
         raise ValueUnavailable("the S3 object is not UTF-8 or UTF-16 text") from None
     except ClientError as error:
+        log_failure("s3:GetObject", error)
         raise _explain_error(error, location["Bucket"]) from error
     except (BotoCoreError, HTTPError) as error:
+        log_failure("s3:GetObject", error)
         reason = f"the download failed ({type(error).__name__}); run the scan again"
         raise ValueUnavailable(reason, fixable=True) from error
 

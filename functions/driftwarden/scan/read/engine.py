@@ -12,6 +12,7 @@ from typing import Any
 
 from driftwarden.aws.denials import advise_on_denied_read, format_key_advice
 from driftwarden.aws.error_codes import UNKNOWN_OPERATION_CODES
+from driftwarden.aws.failures import log_failure
 from driftwarden.core.errors import ReadError
 from driftwarden.core.installation import join_advice
 from driftwarden.core.model import (
@@ -137,6 +138,7 @@ def _describe_response_error(field: ErrorField, context: ReadContext) -> ReadErr
     """Describe the error without its message, which can quote the value."""
     operation = f"{context.spec.service}:{context.spec.calls[0].operation}"
     code = context.get(f"{field.path}.ErrorCode", "")
+    log_failure(operation, code)
     action = ""
     if "AccessDenied" in code:  # Also `KMSAccessDeniedException`.
         action = field.action

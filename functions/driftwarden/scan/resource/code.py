@@ -22,6 +22,7 @@ from urllib3.exceptions import HTTPError
 
 from driftwarden.aws.denials import format_config_advice
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.aws.failures import log_failure
 from driftwarden.compare.coverage import WRITE_ONLY_REASON
 from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.code_check import CodeCheck
@@ -83,6 +84,9 @@ def verify_code(
         try:
             return _add_difference(result, _update_check(scanner, result, check, deadline))
         except (BotoCoreError, ClientError, ValueUnavailable, HTTPError) as error:
+            if isinstance(error, ClientError):
+                service = "lambda" if error.operation_name == "GetFunction" else "s3"
+                log_failure(f"{service}:{error.operation_name}", error)
             if check is not stored and _is_modified(result, scanner.state.origin):
                 check = check.model_copy(update={"was_modified": True})
             gap = _build_gap(error, record, check, is_watched=record.logical_id in watched)

@@ -12,6 +12,7 @@ from typing import Any, Final
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.aws.failures import log_failure
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.owners.foreign_values import check_policy
@@ -41,6 +42,8 @@ def check_foreign_policies(
         try:
             checked.append(_check_document(item, access, context))
         except (BotoCoreError, ClientError) as error:
+            if isinstance(error, ClientError):
+                log_failure(f"iam:{error.operation_name}", error)
             reason = (
                 f"the document of another stack's policy was not read ({format_aws_error(error)}); "
                 "that needs iam:GetPolicy and iam:GetPolicyVersion"

@@ -20,6 +20,7 @@ from driftwarden.aws.denials import (
     format_key_advice,
 )
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
+from driftwarden.aws.failures import log_failure
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.installation import join_advice
 from driftwarden.core.model import NotComparedCause
@@ -211,6 +212,7 @@ def _fetch_one(clients: Clients, source: SecretSource) -> Resolution:
             return _get_secret(client, source)
         return _get_parameter(client, source)
     except ClientError as error:
+        log_failure(f"{source.service}:{error.operation_name}", error)
         code = get_error_code(error)
         reason = _describe_error(source, code, get_error_message(error))
         is_unavailable = code in ACCESS_DENIED_CODES or code in _NOT_FOUND_CODES

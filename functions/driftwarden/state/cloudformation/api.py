@@ -18,6 +18,7 @@ from driftwarden.aws.error_codes import (
     get_error_code,
     get_error_message,
 )
+from driftwarden.aws.failures import log_failure
 from driftwarden.core.errors import StateError, StateNotFound, StateUnreadable
 from driftwarden.core.formatting.names import format_untrusted
 
@@ -143,6 +144,7 @@ class StackApi:
                 raise self.build_not_found_error(stack) from error
             if code == "ChangeSetNotFound":
                 raise StateError(f"Stack {format_untrusted(stack)} has no such change set.") from error
+            log_failure(action, error)
             advice = "Try again later"
             if code in ACCESS_DENIED_CODES:
                 advice = f"Allow the caller {action}"

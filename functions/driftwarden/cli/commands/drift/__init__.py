@@ -30,7 +30,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.formats import FORMATS
 
-_OUTPUT_FORMATS: Final = ("text", "json", *FORMATS)
+_OUTPUT_FORMATS: Final = ("text", "json", *FORMATS, "diagnostics")
 
 
 def _parse_expiry(context: click.Context, parameter: click.Parameter, value: datetime | None) -> str:
@@ -76,6 +76,10 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
             raise UsageError("--reason and --expires require --accept.")
         if self.remediates and (self.fail_on or self.output_format or self.output_file):
             raise UsageError("--fail-on, --format and --output cannot be combined with --accept or --revert.")
+        if self.verbose and self.output_format == "diagnostics":
+            raise UsageError(
+                "--verbose cannot be combined with --format diagnostics, because it prints names."
+            )
         if self.interactive:
             check_interactive(
                 {
@@ -110,6 +114,7 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
         "drift Shop --interactive": "Respond to one finding at a time",
         "drift --all --stack-region all": "Scan all stacks in all regions",
         "drift --all --format sarif -o drift.sarif --fail-on high": "Fail a CI job on high or critical drift",
+        "drift --all --format diagnostics": "Print a summary for a bug report",
         "drift Shop --revert --only Orders:Tags --dry-run": "Preview the revert of one property",
         "drift Shop --revert --remove-undeclared": "Revert a stack, and remove what was added to it",
     },
@@ -148,7 +153,7 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
     "output_format",
     type=click.Choice(_OUTPUT_FORMATS),
     metavar="NAME",
-    help=f"Output format: {', '.join(_OUTPUT_FORMATS)}.",
+    help=f"Output format: {', '.join(_OUTPUT_FORMATS)}. The last has no names or values, so you can post it.",
 )
 @output_option
 @fail_on_option

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.batches import SourceStacks
@@ -31,6 +32,8 @@ from driftwarden.scan.stack import PreviewCallback
 
 if TYPE_CHECKING:
     from driftwarden.reports.document import ScanReport
+
+ReportWriter: TypeAlias = Callable[[Iterable[StackReport]], None]
 
 
 @dataclass(slots=True)
@@ -73,12 +76,15 @@ def scan_and_report(
     options: DriftOptions,
     sources: Sequence[SourceStacks],
     unreadable: Sequence[StackReport],
+    write: ReportWriter | None = None,
 ) -> int:
     """Scan stacks, stream their reports in order and return the exit code.
 
     A stack with unreadable state is reported as not compared and fails the run; the others are still scanned.
     `unreadable` has a report for each source that could not be listed, which makes the run incomplete.
+    `write` receives the reports. By default, they are printed in the selected format.
     """
+    write = write or partial(_write_reports, session, options)
     rule_usage = RuleUsage()
     totals = _Totals()
     exit_codes: set[int] = set()
@@ -110,7 +116,7 @@ def scan_and_report(
     ]
     with session.out.show_progress("reading") as progress:
         reports = scan_sources(sources_to_scan, progress, _select_preview(session, options, sources_to_scan))
-        _write_reports(session, options, tally_reports(chain(reports, unreadable)))
+        write(tally_reports(chain(reports, unreadable)))
 
     # A rule may be for a resource that a partial scan did not read.
     if not only:

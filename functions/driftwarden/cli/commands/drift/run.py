@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 
 from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.batches import SourceStacks
-from driftwarden.cli.commands.drift.detect import scan_and_report
+from driftwarden.cli.commands.drift.detect import ReportWriter, scan_and_report
 from driftwarden.cli.help import format_current_command
 from driftwarden.cli.lookup.coverage import SOURCE_NAMES
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
@@ -30,6 +30,15 @@ from driftwarden.scan.settings import ScanSettings
 
 def run_drift(options: DriftOptions) -> int:
     """Run `drift` with its parsed arguments and options, and return the exit code."""
+    if options.selected_format != "diagnostics":
+        return _run(options)
+    # Imported here, because no other format needs it.
+    from driftwarden.cli.commands.drift.diagnostics import write_diagnostics
+
+    return write_diagnostics(partial(_run, options), options.output_file)
+
+
+def _run(options: DriftOptions, write: ReportWriter | None = None) -> int:
     session = create_session(
         options,
         prints_document=options.selected_format != "text",
@@ -39,7 +48,7 @@ def run_drift(options: DriftOptions) -> int:
         trusts_absence=not options.remediates,
     )
     try:
-        return _select_and_run(session, options)
+        return _select_and_run(session, options, write)
     except StateError as error:
         if not (options.revert and mentions_denial(str(error))):
             raise
@@ -49,7 +58,7 @@ def run_drift(options: DriftOptions) -> int:
         ) from error
 
 
-def _select_and_run(session: CommandSession, options: DriftOptions) -> int:
+def _select_and_run(session: CommandSession, options: DriftOptions, write: ReportWriter | None) -> int:
     # An id selects only its finding, also if it is written without --only.
     names = [name for name in options.stacks if not is_finding_id(name)]
     ids = [name for name in options.stacks if is_finding_id(name)]
@@ -89,7 +98,7 @@ def _select_and_run(session: CommandSession, options: DriftOptions) -> int:
         return remediate_stacks(group.session, options, group.refs, group.settings)
 
     _warn_about_duplicates(session, refs)
-    return scan_and_report(session, options, groups, _report_unreadable_sources(session, search))
+    return scan_and_report(session, options, groups, _report_unreadable_sources(session, search), write)
 
 
 def _select_stacks(
