@@ -218,7 +218,7 @@ RULES: Final = (
     BuiltinRule(
         id="E-TLS-OFF",
         types="ApiGateway::Method",
-        paths="**.InsecureSkipVerification",
+        paths="Integration.*.InsecureSkipVerification",
         when=triggers.turns_on,
         level=SeverityLevel.HIGH,
         reason="the issuer of the backend's certificate is not verified",
