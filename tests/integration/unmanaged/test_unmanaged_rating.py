@@ -170,3 +170,27 @@ def test_unreadable_policy_hides_no_other_critical_value(errors: dict[str, str])
 def test_watched_types_are_located_by_their_id() -> None:
     declarations = filter(None, map(get_declaration, WATCHED_TYPES))
     assert [declaration.name for declaration in declarations if declaration.located_by] == []
+
+
+def test_user_that_a_stack_left_behind_is_not_new() -> None:
+    user = create_user("group", "logs:PutLogEvents").model_copy(update={"former_stack": "Shop"})
+    assert [finding.severity.rule for finding in scan_resources([user]).findings] == ["U-RETAINED"]
+
+
+def test_role_of_a_service_account_with_an_unreadable_policy_is_not_rated(errors: dict[str, str]) -> None:
+    issuer = "oidc.eks.eu-west-1.amazonaws.com/id/5F1C0E7A9B3D42868AC4E0B7D2916F35"
+    trust = build_policy(
+        Principal={"Federated": f"arn:aws:iam::{ACCOUNT}:oidc-provider/{issuer}"},
+        Action="sts:AssumeRoleWithWebIdentity",
+        Condition={"StringEquals": {f"{issuer}:sub": "system:serviceaccount:shop:worker"}},
+    )
+    iam = boto3.client("iam")
+    iam.create_role(RoleName="worker", AssumeRolePolicyDocument=json.dumps(trust))
+    document = json.dumps(build_policy(Action="*", Resource="*"))
+    policy = iam.create_policy(PolicyName="all", PolicyDocument=document)["Policy"]["Arn"]
+    iam.attach_role_policy(RoleName="worker", PolicyArn=policy)
+    errors["GetPolicyVersion"] = "ServiceFailure"
+
+    report = scan_resources([UnmanagedResource(type="AWS::IAM::Role", physical_id="worker", since=SINCE)])
+
+    assert not was_read(report.resources[0])
