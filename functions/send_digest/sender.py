@@ -100,7 +100,7 @@ class DigestSender:
             self._publish(recipient, message)
         except NoSubscriber:
             # The claim stays, because the digest was published if only the check for subscribers failed.
-            if recipient == CHAT or not self._reaches_chat():
+            if not self._reaches_chat():
                 raise
         except Exception:
             store.release(recipient.name)

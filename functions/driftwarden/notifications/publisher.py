@@ -165,7 +165,7 @@ class Publisher:
         return ChatResult(sent, is_in_use, last_error)
 
     def _post_to_chat(self, message: Message) -> bool:
-        """Return False if no channel uses the chat topic. The single template creates it in any case."""
+        """Return False if no channel uses the chat topic."""
         from driftwarden.notifications.alert.build import build_alert_document
         from driftwarden.notifications.sinks.chat import build_chat_message
         from driftwarden.notifications.sinks.sns import publish_to_chat

@@ -7,7 +7,6 @@ import json
 import pytest
 
 from driftwarden.core.errors import PublishError
-from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.shops import PUBLIC, RULE, Shops, fleet, new_fleet, reject_topic
 
@@ -92,8 +91,7 @@ def test_nothing_waits_for_chat_after_it_is_turned_off(fleet: Shops) -> None:
     assert count_pending_notices(fleet) == 0
 
 
-def test_first_channel_gets_what_nobody_has_received(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.TEMPLATE)
+def test_first_channel_gets_what_nobody_has_received(fleet: Shops) -> None:
     fleet.connect_topics()
     fleet.account.empty_topics = {"chat", "alerts"}
     fleet.edit("Shop0", VisibilityTimeout=5)

@@ -11,7 +11,6 @@ import pytest
 from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.errors import PublishError
 from driftwarden.core.grouping import group_by
-from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.shops import (
@@ -150,10 +149,7 @@ class TestGrouping:
         posted, alert = fleet.run()
         assert (posted["topic"], posted["content"]["title"], len(events)) == ("chat", alert["subject"], 6)
 
-    def test_unused_chat_topic_of_the_template_is_neither_an_error_nor_a_delivery(
-        self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.TEMPLATE)
+    def test_unused_chat_topic_is_neither_an_error_nor_a_delivery(self, fleet: Shops) -> None:
         fleet.fields["connections"] |= {"chatTopicArn": f"arn:aws:sns:us-east-1:{ACCOUNT}:chat"}
         fleet.account.empty_topics = {"chat", "alerts"}
         fleet.subscribe(*STACKS)

@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.watched_stack import (
     IGNORE_FILE,
@@ -127,7 +126,6 @@ def test_message_stays_due_while_neither_topic_has_a_subscriber(
 ) -> None:
     monkeypatch.setenv("CHAT_TOPIC_ARN", "arn:aws:sns:us-east-1:123456789012:chat")
     stacks.objects[IGNORE_FILE] = IGNORE_GROUP
-    monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.TEMPLATE)
     stacks.empty_topics = {"alerts", "chat"}
     assert stacks.scan() == []
     stacks.empty_topics = {"chat"}

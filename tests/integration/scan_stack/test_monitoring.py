@@ -14,7 +14,6 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import DriftwardenError, StateNotFound
-from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.notifications.sinks import sns
 from tests.support.handlers.scan_results import CLEAN, DRIFTED
 from tests.support.handlers.scanner import HEARTBEAT_URL, ScannerHarness
@@ -98,22 +97,15 @@ def test_a_chat_channel_counts_as_a_subscriber(
     assert bool(second["problems"]) != has_channel
 
 
-@pytest.mark.parametrize("installation", [Installation.TEMPLATE, Installation.CONFIG_FILE])
-def test_a_chat_topic_needs_a_channel_only_if_chat_was_configured(
-    harness: ScannerHarness,
-    event: dict[str, Any],
-    stub_scan: Factory,
-    monkeypatch: pytest.MonkeyPatch,
-    installation: Installation,
+def test_a_chat_topic_needs_no_channel(
+    harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stub_scan(DRIFTED)
     monkeypatch.setenv("CHAT_TOPIC_ARN", boto3.client("sns").create_topic(Name="chat")["TopicArn"])
-    monkeypatch.setenv(INSTALLATION_ENV_VAR, installation)
-    failures = int(installation is Installation.CONFIG_FILE)
-    assert len(harness.invoke(event)["problems"]) == failures
-    # The next delivery announces that chat failed.
+    assert harness.invoke(event)["problems"] == []
+    # The next delivery would announce that chat failed.
     harness.invoke(event, request_id="request-2")
-    assert (len(harness.alerts()), harness.count_metric(METRIC)) == (1 + failures, 0)
+    assert (len(harness.alerts()), harness.count_metric(METRIC)) == (1, 0)
 
 
 def test_only_a_completed_scheduled_scan_sends_a_heartbeat(

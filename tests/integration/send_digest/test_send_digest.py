@@ -10,7 +10,6 @@ import pytest
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import ConfigurationError, PublishError
-from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.notifications.digest.queue import ChangeBatch, QueuedChange, queue_changes
 from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY
@@ -435,9 +434,8 @@ def test_concurrent_invocations_send_one_digest(
     ("empty", "is_kept"), [({"alerts"}, False), ({"chat"}, False), ({"alerts", "chat"}, True)]
 )
 def test_changes_wait_until_the_topic_or_chat_has_a_subscriber(
-    shop: WatchedStack, monkeypatch: pytest.MonkeyPatch, empty: set[str], is_kept: bool
+    shop: WatchedStack, empty: set[str], is_kept: bool
 ) -> None:
-    monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.TEMPLATE.value)
     enqueue(build_change())
     shop.empty_topics = empty
 

@@ -17,7 +17,6 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, format_aws_error, get_error_code
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.errors import ConfigurationError, NoSubscriber, PublishError
-from driftwarden.core.installation import Installation, get_installation
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 
@@ -117,9 +116,9 @@ def get_owner_topic_name(owner_topic_prefix: str, owner: str) -> str:
 def publish_to_chat(clients: Clients, topic_arn: str, text: str) -> bool:
     """Publish one message body to all protocols, and return whether a subscriber is known to receive it.
 
+    Every deployment has the topic, so one without a subscriber is no error.
+
     Raises:
-        NoSubscriber: The topic has no confirmed subscriber, or they could not be listed. Not in the single
-            template, which has the topic whether or not anyone uses it.
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
@@ -127,8 +126,6 @@ def publish_to_chat(clients: Clients, topic_arn: str, text: str) -> bool:
         with _require_subscriber(clients, topic_arn):
             _publish(clients, topic_arn, Message=text)
     except NoSubscriber:
-        if get_installation() is not Installation.TEMPLATE:
-            raise
         return False
     return True
 
