@@ -57,7 +57,8 @@ FAST_TESTS := tests/unit \
 	tests/integration/scan_stack/test_scan_stack_pipeline.py \
 	tests/integration/send_digest \
 	tests/integration/stop_executions \
-	tests/integration/unmanaged
+	tests/integration/unmanaged/test_unmanaged_rating.py \
+	tests/integration/unmanaged/test_unmanaged_resources.py
 # The test paths in ARGS, which replace those of the target.
 TEST_PATHS = $(filter tests/%,$(ARGS))
 # Only the slow tests need the emulator, the CDK or the IAM simulator.

@@ -11,6 +11,7 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, Suppression, SuppressionKind
 from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel
+from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from tests.support.findings.timelines import (
@@ -272,3 +273,10 @@ def test_only_an_excerpt_of_a_value_is_stored_and_only_while_it_is_open(timeline
     timeline.scan(make_drifted(aws="the-live-value"))
     timeline.scan(make_clean())
     assert b"the-live-value" not in timeline.history.to_json_bytes()
+
+
+@pytest.mark.parametrize("finding", ["1", "null", '"text"', "[]"])
+def test_finding_that_is_no_object_makes_the_history_corrupt(finding: str) -> None:
+    body = f'{{"stack": "Shop", "region": "us-east-1", "findings": [{finding}]}}'
+    with pytest.raises(InvalidObjectError, match="is corrupt"):
+        FindingHistory.parse(body.encode())
