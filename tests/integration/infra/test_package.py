@@ -149,14 +149,3 @@ def test_gate_requires_revertible_stack() -> None:
     scanner = DriftScanner(stack, "Drift", stacks=[shop])
     with pytest.raises(ConfigurationError, match="No stack of Mine/Drift allows reverts"):
         ApprovalGate(stack, "Gate", scanner=scanner)
-
-
-def test_chat_topic_keeps_its_logical_id_when_only_a_fleet_uses_it() -> None:
-    import aws_cdk as cdk
-
-    from infra.library import DriftScanner, FleetScanner, ScheduledFleet
-
-    stack = cdk.Stack(cdk.App(context={"aws:cdk:bundling-stacks": []}), "Mine")
-    fleet = ScheduledFleet(name="all", role_arns=["arn:aws:iam::444455556666:role/reader"])
-    FleetScanner(stack, "Fleets", scanner=DriftScanner(stack, "Drift"), fleets=[fleet])
-    assert stack.node.find_child("Drift").node.try_find_child("Chat")

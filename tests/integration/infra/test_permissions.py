@@ -178,13 +178,14 @@ def test_scheduler_role_invokes_only_own_scanners(example: SynthesizedApp, stack
     }
 
 
-def test_cloudtrail_lookup_requires_attribution(example: SynthesizedApp) -> None:
+def test_each_scanner_of_this_account_looks_up_authors(example: SynthesizedApp) -> None:
     enabled_stacks = {
         stack
         for stack in STACKS
         if "cloudtrail:LookupEvents" in collect_actions(example.get_scanner_statements(stack))
     }
-    assert enabled_stacks == {"Shop"}
+    assert enabled_stacks == {"Shop", "Billing"}
+    assert all(example.get_settings(f"Scan{stack}")[""].attribution for stack in STACKS)
 
 
 def test_sink_permissions_are_opt_in_and_scoped(
@@ -220,5 +221,6 @@ def test_listed_scanner_publishes_urgent_alerts_itself(example: SynthesizedApp, 
 def test_sink_settings_are_per_stack(example: SynthesizedApp) -> None:
     for stack, is_connected in (("Shop", True), ("Billing", False)):
         settings = example.get_settings(f"Scan{stack}")[""]
-        sinks = (settings.security_hub, settings.event_bus, settings.chat_topic_arn)
+        sinks = (settings.security_hub, settings.event_bus)
         assert set(map(bool, sinks)) == {is_connected}
+        assert str(settings.chat_topic_arn).endswith(":Driftwarden-chat")
