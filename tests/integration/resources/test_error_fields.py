@@ -64,8 +64,10 @@ def iter_operations(spec: ResourceType) -> Iterator[tuple[str, str]]:
     calls = [*spec.calls, *spec.extra_read_calls, *spec.pending_reader.calls]
     if parent := find_parent_type(spec.name):
         calls += [call for collection in parent.children for call in collection.calls]
-    for call in (*calls, *spec.batches):
+    for call in calls:
         yield call.service or spec.service, call.operation
+    for batch in spec.batches:
+        yield batch.service or spec.service, batch.operation
     if spec.supplement:
         reader = spec.supplement
         for call in (*reader.calls, *reader.extra_read_calls):
@@ -73,7 +75,7 @@ def iter_operations(spec: ResourceType) -> Iterator[tuple[str, str]]:
 
 
 def test_each_error_field_is_declared_or_listed() -> None:
-    found = set()
+    found: set[str] = set()
     for service, operation in {item for spec in list_types() for item in iter_operations(spec)}:
         found.update(iter_error_paths(get_operation_model(service, operation).output_shape, operation))
 
