@@ -158,10 +158,10 @@ def _is_urgent_notice(record: FactRecord, notice: Notice) -> bool:
 
 
 def _find_unpaged_value(history: FindingHistory, finding: TrackedFinding) -> ConfirmedValue | None:
-    """Return the finding's last critical value, unless the pager has received it."""
+    """Return the finding's last critical value, unless the pager has received it or a wider policy."""
     sent = history.sent.urgent.get(finding.revisions.id)
     for value in reversed(finding.revisions.values):
-        is_sent = sent is not None and value.revision <= sent.revision
+        is_sent = sent is not None and value.first_revision <= sent.revision
         if value.level is SeverityLevel.CRITICAL and not is_sent:
             return value
     return None

@@ -35,17 +35,22 @@ _ACCOUNT_FIELD: Final = 4
 _MAX_DEPTH: Final = 40
 
 
-def extract_statements(value: Any, depth: int = 0) -> list[Statement]:
+def extract_statements(value: Any) -> list[Statement]:
     """Return all policy statements nested in a value, in canonical form."""
+    return [*normalize_policy({"Statement": find_statements(value)})["Statement"]]
+
+
+def find_statements(value: Any, depth: int = 0) -> list[Statement]:
+    """Return all policy statements nested in a value, as they are written."""
     value = try_parse_json(value)
     if depth > _MAX_DEPTH:
         return []
     if isinstance(value, Mapping):
         if "Effect" in value:
-            return [*normalize_policy({"Statement": [value]})["Statement"]]
-        return [statement for item in value.values() for statement in extract_statements(item, depth + 1)]
+            return [value]
+        return [statement for item in value.values() for statement in find_statements(item, depth + 1)]
     if isinstance(value, list | tuple):
-        return [statement for item in value for statement in extract_statements(item, depth + 1)]
+        return [statement for item in value for statement in find_statements(item, depth + 1)]
     return []
 
 

@@ -93,7 +93,10 @@ class FindingEnd(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ConfirmedValue:
-    """A value that a finding had, with its rating (see `TrackedFinding`) and when a scan confirmed it."""
+    """A value that a finding had, with its rating (see `TrackedFinding`) and when a scan confirmed it.
+
+    `narrows` is the revision of an earlier policy that had this severity, if grants were only removed since.
+    """
 
     revision: int
     level: SeverityLevel
@@ -101,6 +104,12 @@ class ConfirmedValue:
     rule: str = ""
     reason: str = ""
     seen_at: Timestamp
+    narrows: Count = 0
+
+    @property
+    def first_revision(self) -> int:
+        """The revision since which the finding has had all the access that this value gives."""
+        return self.narrows or self.revision
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -25,6 +25,22 @@ class ResourceNames:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Grants:
+    """The Allow statements that only a live policy has (see `tracking/grants.py`).
+
+    Attributes:
+        rest: Hash of everything else in the live value; empty if a part of it is masked.
+        added: Those of `hashes` that the finding's previous value lacked.
+        narrowed_from: The `live_hash` of the previous value, if this one only has fewer grants.
+    """
+
+    hashes: tuple[HexHash, ...]
+    rest: HexHash = ""
+    added: tuple[HexHash, ...] = ()
+    narrowed_from: HexHash = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ValueDetails:
     """What the history keeps of a finding's redacted live value.
 
@@ -42,6 +58,7 @@ class ValueDetails:
     variant: HexHash = ""
     other_accounts: tuple[str, ...] = ()
     gaps: tuple[HexHash, ...] = ()
+    grants: Annotated[Grants, Record()] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

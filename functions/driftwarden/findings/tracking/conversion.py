@@ -39,6 +39,7 @@ from driftwarden.findings.model.parts import (
 )
 from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value
 from driftwarden.findings.tracking.gaps import hash_gaps
+from driftwarden.findings.tracking.grants import hash_grants
 from driftwarden.reports.display import SIDES, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.narrowing import narrow_change
@@ -100,6 +101,7 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
             excerpts=_build_excerpts(finding),
             variant=_hash_variant(finding, document),
             other_accounts=_list_other_accounts(finding, document.account),
+            grants=hash_grants(finding),
         ),
         assessment=Assessment(
             rule=finding.severity.rule,

@@ -90,9 +90,17 @@ def add_value(finding: TrackedFinding, seen: TrackedFinding) -> TrackedFinding:
         rule=seen.assessment.rule,
         reason=seen.assessment.reason,
         seen_at=seen.timeline.last_seen,
+        narrows=_find_narrowed_revision(revisions.current, seen),
     )
     values = (*(old for old in revisions.values if old.level.rank < value.level.rank), value)
     return _revise(finding, number=value.revision, values=values, pending_since="")
+
+
+def _find_narrowed_revision(current: ConfirmedValue | None, seen: TrackedFinding) -> int:
+    grants = seen.value.grants
+    if current and grants and grants.narrowed_from == current.live_hash and current.level is seen.level:
+        return current.first_revision
+    return 0
 
 
 def add_end(finding: TrackedFinding) -> TrackedFinding:

@@ -20,6 +20,7 @@ from driftwarden.findings.tracking.closing import update_unreported
 from driftwarden.findings.tracking.conversion import extract_findings
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.findings.tracking.gaps import follow_gaps
+from driftwarden.findings.tracking.grants import compare_grants
 from driftwarden.findings.tracking.revisions import (
     MAX_DEFERRAL,
     confirm_end,
@@ -100,6 +101,7 @@ def _update_present(previous: TrackedFinding, found: TrackedFinding) -> TrackedF
     finding = replace(found, timeline=timeline, revisions=revisions)
     if previous.is_open:
         finding = _continue_open(previous, keep_evidence(finding, previous))
+        finding = compare_grants(previous, finding)
     return track_rating(previous, finding)
 
 

@@ -8,11 +8,14 @@ from typing import Any, Final, TypeVar
 
 from pydantic.alias_generators import to_snake
 
+from driftwarden.compare.severity.statements import RatedStatement, rate_statements
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.change_summary import summarize_change
-from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.formatting.truncate import format_json, shorten, shorten_middle
 from driftwarden.core.model import Severity, StackId
 from driftwarden.findings.model.finding import SUPPRESSED_STATES, TrackedFinding
+from driftwarden.findings.model.parts import Grants
+from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.notifications.alert.loader import AlertLoader
 from driftwarden.notifications.alert.model import MAX_TEXT_LENGTH, AlertFinding
 from driftwarden.notifications.context import StoredReport
@@ -21,6 +24,12 @@ from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.reports.sentence import summarize_finding
 
 _MAX_LIST_ELEMENTS: Final = 5
+_MAX_STATEMENTS: Final = 2
+_MAX_ELEMENT_LENGTH: Final = 100
+_STATEMENT_ELEMENTS: Final = (
+    *("Effect", "Principal", "NotPrincipal", "Action", "NotAction"),
+    *("Resource", "NotResource", "Condition", "Sid"),
+)
 
 T = TypeVar("T")
 
@@ -85,7 +94,9 @@ def _build_details(stack: StackId, finding: TrackedFinding, loader: AlertLoader)
         details["recovery"] = format_deletion_advice(stack.ref, finding.type, failed_status)
     report = loader.load_report(stack, finding)
     if report and finding.key in report.findings:
-        return details | _build_reported_details(report.findings[finding.key], report.stored)
+        reported = report.findings[finding.key]
+        details |= _build_reported_details(reported, report.stored)
+        return details | _quote_statements(reported, finding.value.grants, stack.account)
     if report is None:
         details["missing"] = "Its report could not be read."
     # The scanner of a listed stack has only its current report, which may be of other resources.
@@ -108,6 +119,31 @@ def _build_reported_details(finding: Finding, stored: StoredReport) -> dict[str,
     if stored.location:
         details["report"] = stored.location.uri
     return details
+
+
+def _quote_statements(finding: Finding, grants: Grants | None, account: str) -> dict[str, Any]:
+    """Return the most severe of a policy's changed statements. Those of the last edit come first."""
+    rated = rate_statements(finding, {account, *finding.lowered_by})
+    if not rated:
+        return {}
+
+    def rank(item: RatedStatement) -> tuple[int, bool, bool]:
+        is_new = grants is not None and hash_shown_value(item.key) in grants.added
+        return item.severity.level.rank, not is_new, item.severity.rule != finding.severity.rule
+
+    rated.sort(key=rank)
+    worst = [item for item in rated[:_MAX_STATEMENTS] if item.severity.level is rated[0].severity.level]
+    return {"statements": list(map(_format_statement, worst)), "statements_more": len(rated) - len(worst)}
+
+
+def _format_statement(item: RatedStatement) -> str:
+    """Each element is cut alone, so that a long one cannot push out the principal or the action."""
+    elements = [
+        f'"{name}":{shorten_middle(format_json(item.statement[name]), _MAX_ELEMENT_LENGTH)}'
+        for name in _STATEMENT_ELEMENTS
+        if name in item.statement
+    ]
+    return f"{item.change} {{{','.join(elements)}}}"
 
 
 def _shorten_record(record: T) -> T:

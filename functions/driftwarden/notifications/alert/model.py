@@ -95,6 +95,10 @@ class AlertFinding(AlertEntry):
     added_more: int = 0
     removed: list[str] = Field(default=[])
     removed_more: int = 0
+    statements: list[_Text] = Field(
+        default=[], description="The statements of a policy that set the severity, such as `added {...}`."
+    )
+    statements_more: int = Field(default=0, description="The number of other statements that changed.")
     other_accounts: list[_Name] = Field(default=[], description="Accounts that only the live value names.")
     revertible: bool = True
     recovery: _Message = Field(default="", description="How to recover a deleted resource.")

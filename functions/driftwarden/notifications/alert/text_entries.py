@@ -10,6 +10,7 @@ import re
 from typing import Final, NamedTuple
 
 from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import find_excerpt_start, format_json, shorten_middle
 from driftwarden.core.model import ABSENT
 from driftwarden.findings.model.finding import OPEN_STATES, SUPPRESSED_STATES, FindingState
@@ -29,7 +30,8 @@ _UPDATE_LABELS: Final[dict[str | None, str]] = {
     "reminder": ", still open",
 }
 _CERTAINTY_LABELS: Final = {"exact": "By", "operation": "Probably by", "resource only": "Possibly by"}
-_POLICY_STATEMENT: Final = re.compile(r'"(Effect|(Not)?(Action|Principal))":')
+_STATEMENTS_LENGTH: Final = 450
+"""A second statement is left out beyond this, so that a page still has room for the author."""
 
 
 class EntryText(NamedTuple):
@@ -147,13 +149,15 @@ def _build_text(entry: AlertFinding | AlertGap, change: str, rating: str, origin
     # Mail clients would turn a queue's URL into a link.
     physical_id = re.sub(r"^https?://.*/", "", entry.physical_id)
     rating = shorten_middle(rating, _TEXT_LENGTH)
+    if not (isinstance(entry, AlertFinding) and entry.statements):
+        change = shorten_middle(change, 2 * LINE_LENGTH)
     if isinstance(entry, AlertFinding) and entry.other_accounts:
         # The change is shortened, which can cut an account out of it.
         rating += f" Other accounts: {', '.join(entry.other_accounts)}."
     return EntryText(
         name=shorten_middle(entry.construct_path or entry.logical_id, LINE_LENGTH),
         resource=shorten_middle(f"{entry.type} {physical_id}".strip(), LINE_LENGTH),
-        change=shorten_middle(change, 2 * LINE_LENGTH),
+        change=change,
         rating=rating,
         origin=origin,
     )
@@ -164,6 +168,8 @@ def _format_change(finding: AlertFinding) -> str:
     path = shorten_middle(finding.path, _PATH_LENGTH)
     if not path:
         return "Deleted from AWS"
+    if finding.statements:
+        return f"{path}: {_format_statements(finding)}"
     old = _format_value(finding, finding.expected)
     new = _format_value(finding, finding.live)
     if old and new:
@@ -181,6 +187,16 @@ def _format_change(finding: AlertFinding) -> str:
     return f"{path}: {'; '.join(parts)}"
 
 
+def _format_statements(finding: AlertFinding) -> str:
+    shown = finding.statements
+    if sum(map(len, shown)) > _STATEMENTS_LENGTH:
+        shown = shown[:1]
+    text = "; ".join(shown)
+    if more := len(finding.statements) - len(shown) + finding.statements_more:
+        text += f" and {format_count(more, 'more statement')}"
+    return text
+
+
 def _format_value(finding: AlertFinding, value: object) -> str:
     if value is ABSENT:
         return ""
@@ -190,16 +206,12 @@ def _format_value(finding: AlertFinding, value: object) -> str:
 
 
 def _format_elements(verb: str, values: list[str], omitted: int, path: str) -> str:
-    """Format `added VALUE and 2 more`. A long policy is shown from its first statement."""
+    """Format `added VALUE and 2 more`."""
     text = verb
     first = values[0]
     # The path of a list element can end with its whole value.
     if first.strip('"') not in path:
-        start = 0
-        statement = _POLICY_STATEMENT.search(first)
-        if statement and len(first) > _VALUE_LENGTH:
-            start = statement.start()
-        text += f" {_cut(first, start, 2 * _VALUE_LENGTH)}"
+        text += f" {_cut(first, 0, 2 * _VALUE_LENGTH)}"
     if more := len(values) - 1 + omitted:
         text += f" and {more:,} more"
     return text

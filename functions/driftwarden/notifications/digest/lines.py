@@ -164,8 +164,11 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
 
 
 def hash_value(finding: TrackedFinding) -> str:
-    """Return a hash that changes when an open finding gets another value, or opens again."""
-    return hashlib.sha256(f"{finding.fingerprint} {finding.timeline.first_seen}".encode()).hexdigest()[:16]
+    """Return a hash that changes when an open finding opens again, or gets a value that would page."""
+    value: object = finding.live_hash
+    if current := finding.revisions.current:
+        value = current.first_revision
+    return hashlib.sha256(f"{finding.key} {finding.timeline.first_seen} {value}".encode()).hexdigest()[:16]
 
 
 def label_stacks(stacks: Iterable[StackId]) -> dict[StackId, str]:

@@ -1,0 +1,53 @@
+"""Compares a policy's value with the one before it, by hashes of their statements.
+
+A grant is an Allow statement for one principal that only the live policy has. For example, a policy admits
+two other accounts, and on-call removes one. The finding is still critical, but nobody has gained access.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from driftwarden.compare.severity.policies import is_allow
+from driftwarden.compare.severity.statements import index_statements, remove_statements
+from driftwarden.core.fallback import fall_back_to
+from driftwarden.core.findings import Finding
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.parts import Grants
+from driftwarden.findings.model.value_hashes import hash_shown_value
+
+_MAX_GRANTS: Final = 100
+
+
+def _omit_grants(_finding: Finding) -> None:
+    return None
+
+
+@fall_back_to(_omit_grants)
+def hash_grants(finding: Finding) -> Grants | None:
+    """Return the grants of a finding, or None if it has none or too many to store."""
+    live = index_statements(finding.live)
+    expected = index_statements(finding.expected)
+    keys = [key for key, statement in live.items() if is_allow(statement) and key not in expected]
+    if not 0 < len(keys) <= _MAX_GRANTS:
+        return None
+    rest = ""
+    if not finding.is_masked:  # A mask can hide a change of any statement.
+        rest = hash_shown_value([remove_statements(finding.live), sorted(live.keys() - keys)])
+    return Grants(hashes=tuple(map(hash_shown_value, keys)), rest=rest)
+
+
+def compare_grants(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
+    """Return a finding that was already open, with how its value differs from the one before it."""
+    before = previous.value.grants
+    grants = found.value.grants
+    if before is None or grants is None:
+        return found
+    if previous.live_hash == found.live_hash:
+        grants = replace(grants, added=before.added, narrowed_from=before.narrowed_from)
+    elif added := tuple(item for item in grants.hashes if item not in before.hashes):
+        grants = replace(grants, added=added)
+    elif grants.rest and grants.rest == before.rest:
+        grants = replace(grants, narrowed_from=previous.live_hash)
+    return replace(found, value=replace(found.value, grants=grants))
