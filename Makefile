@@ -50,6 +50,7 @@ FAST_TESTS := tests/unit \
 	tests/integration/gate/test_self_approval.py \
 	tests/integration/gate/test_votes.py \
 	tests/integration/keep/test_edit_to_template.py \
+	tests/integration/notifications/test_alert_details.py \
 	tests/integration/notifications/test_alert_text.py \
 	tests/integration/predeploy/test_edit_to_verdict.py \
 	tests/integration/process_change_events \

@@ -31,17 +31,15 @@ class ChangeActor:
 
     @property
     def name(self) -> str:
-        """The person with any role, such as `alice (role Admin)`."""
+        """The person with any role, such as `alice (role Admin)`. A caller chooses its session name."""
         if self.role:
             return f"{self.person} (role {self.role})"
         return self.person
 
     @property
     def summary(self) -> str:
-        """The names with any doubt, such as `alice`, `probably alice` or `possibly alice or bob`."""
-        # A caller chooses its session name, so only the role tells it from the others.
-        first = self.name if self.others else self.person
-        return _QUALIFIERS[self.certainty] + " or ".join((first, *self.others))
+        """The names with any doubt, such as `probably alice (role Admin)` or `possibly alice or bob`."""
+        return _QUALIFIERS[self.certainty] + " or ".join((self.name, *self.others))
 
     @property
     def description(self) -> str:

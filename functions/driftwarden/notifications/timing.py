@@ -101,6 +101,8 @@ class TimingRule:
             return Timing.AWAITS_AUTHOR
         if change.breaks_rule:
             return Timing.AT_ONCE
+        if change.action == "ignored":
+            return Timing.DIGEST  # The alert about the rule is the receipt.
         if change.action == "ended" and update.stack in self._deleted_for_digest:
             return Timing.DIGEST
         if self._is_immediate(update, changes):

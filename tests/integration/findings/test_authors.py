@@ -237,7 +237,7 @@ class TestKnownTool:
             text = shop.scan(60)
             assert text.startswith("CRITICAL [drift]")
             assert "--by" not in text
-            assert "by job (Release)" in " ".join(text.split())
+            assert "by job (role Release)" in " ".join(text.split())
         assert "set by role Release" in shop.read_digest()
 
 
@@ -273,7 +273,7 @@ def test_reminder_names_the_role_beside_the_session(shop: Shop) -> None:
     shop.account.objects["ignore.toml"] = b"[alerts]\nevery_scan = true\n"
     shop.release(66, "Intruder")
     shop.run()
-    assert "changed by job (Intruder)" in shop.run()
+    assert "changed by job (role Intruder)" in shop.run()
 
 
 @pytest.mark.parametrize("late", [0, 15])
@@ -283,13 +283,13 @@ def test_first_release_after_a_new_rule_is_not_called_overwritten(shop: Shop, la
     shop.account.objects["ignore.toml"] = RULE
     shop.release(3, late=late)
     text = shop.scan() + shop.run(30)
-    assert "[accepted]" in text
-    assert "overwritten" not in text
+    assert re.findall(r"^\w+ \[(\w+)\]", text, re.MULTILINE) == ["notice"]
+    assert " ignored: " in shop.read_digest()
 
 
 def test_author_of_an_alert_that_did_not_wait_becomes_known(shop: Shop) -> None:
     shop.release(2, late=15)
-    assert "author unknown" in shop.scan()
+    assert "not known yet" in shop.scan()
     assert shop.run(50) == ""
     shop.release(3)
     assert shop.run() == ""
@@ -349,12 +349,13 @@ def test_author_is_forgotten_although_it_wrote_again_before_the_repair(shop: Sho
     assert "web:68" in shop.run()
 
 
-def test_hiding_a_high_finding_alerts_although_its_last_change_was_queued(shop: Shop) -> None:
+def test_hiding_a_high_finding_is_announced_although_its_last_change_was_queued(shop: Shop) -> None:
     for revision in (66, 67):
         shop.release(revision, "Intruder")
         shop.run()
     shop.account.objects["ignore.toml"] = RULE.replace(b'by = "Release"', b'stack = "Web"')
-    assert "HIGH [accepted]" in shop.scan()
+    assert "New rule in line" in shop.scan()
+    assert " high ignored: " in shop.read_digest()
 
 
 class TestValueThatWentDuringTheWait:
@@ -402,7 +403,7 @@ class TestWithRule:
     def test_another_roles_undo_of_the_hidden_value_alerts_once(self, shop: Shop, late: int) -> None:
         shop.scale(2, "Intruder", late)
         text = shop.scan() + shop.run(30)
-        assert text.startswith("MEDIUM [ended] Web us-east-1: Service undone")
+        assert text.startswith("MEDIUM [ended] Web us-east-1: undone: DesiredCount (Service)")
         assert "role Intruder" in text
         assert shop.scan(60) == ""
 

@@ -92,7 +92,7 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
     for edit, event, subject in (
         ({"Queue": 5}, {"only": "Queue"}, f"{medium}VisibilityTimeout changed from 30 to 5 (Queue)"),
         ({"Queue": 6}, {}, f"{medium}changed again: VisibilityTimeout changed from 30..."),
-        ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: Queue resolved"),
+        ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: resolved: VisibilityTimeout (Queue)"),
         ({}, {"fault": "GetQueueAttributes"}, "HIGH [incomplete] Shop us-east-1: Queue not compared"),
         ({}, {}, "INFO [ended] Shop us-east-1: no gap needs action"),
     ):

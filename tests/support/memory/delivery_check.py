@@ -76,6 +76,8 @@ class DeliveryCheck:
     def _record_queued(self, change: QueuedChange) -> None:
         assert change.severity is not SeverityLevel.CRITICAL, "a critical change had no alert"
         name = self._get_name(change.logical_id, change.path)
+        if change.action == "ignored":
+            self._ignored[name] = change.severity
         if change.action != "set":
             self._known.pop(name, None)
             return

@@ -133,13 +133,13 @@ def list_labels(alert: AlertDocument) -> list[str]:
             ["findings"],
         ),
         (NEW, None, "drift", "new", "Queue Policy", ["findings"]),
-        (ENDED, [RESOLVED], "resolved", "resolved", "Queue resolved", ["closed"]),
+        (ENDED, [RESOLVED], "resolved", "resolved", "resolved: Policy (Queue)", ["closed"]),
         (
             ENDED,
             [RESOLVED, make_other(CRITICAL)],
             "resolved",
             "resolved",
-            "Queue resolved; 1 critical open",
+            "resolved: Policy (Queue); 1 critical open",
             ["findings", "closed"],
         ),
         (

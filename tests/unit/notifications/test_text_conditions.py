@@ -29,7 +29,6 @@ ALICE = ChangeActor(person="alice", tool="console", event="Put", time="T2", cert
 STATUS = FindingStatus(state="open", since="T1", first_seen="T0", count=1)
 PLACE = {"stack": "Shop", "region": "eu-west-1", "account": "1"}
 LOCATION = "  Shop, eu-west-1, account 1: Queue (f1)"
-STATEMENT = '{"Sid":"' + "s" * 50 + '","Effect":"Allow"}'
 
 
 def make_finding(**fields: Any) -> AlertFinding:
@@ -107,7 +106,8 @@ def set_author(**fields: Any) -> FindingStatus:
             "Delay: added x and 3 more",
         ),
         ({"expected": ABSENT, "live": ABSENT, "added": ["x"], "removed": ["z"]}, "Delay: added x; removed z"),
-        ({"expected": ABSENT, "live": STATEMENT, "shortened": True}, 'Delay: added ..."Effect":"Allow"}'),
+        ({"statements": ["added a", "removed b"]}, "Delay: added a; removed b"),
+        ({"statements": ["a" * 450, "b"], "statements_more": 1}, f"Delay: {'a' * 450} and 2 more statements"),
         ({"expected": ABSENT, "live": {"Effect": "Allow"}}, 'Delay: added {"Effect":"Allow"}'),
         ({"expected": ABSENT, "live": "x" * 97, "shortened": True}, f"Delay: added {'x' * 96}..."),
         ({"expected": ABSENT, "live": "x" * 96, "shortened": True}, f"Delay: added {'x' * 96}"),
@@ -182,7 +182,7 @@ def test_entry_without_a_resource_has_no_id(fields: dict[str, Any], name: str) -
     ("status", "expected"),
     [
         (None, ""),
-        (set_author(role="Admin"), "By alice (Admin) at T2, with Put."),
+        (set_author(role="Admin"), "By alice (role Admin) at T2, with Put."),
         (
             set_author(certainty="resource only", others=("bob",)),
             "Possibly by alice at T2, with Put. Or by bob.",
@@ -319,7 +319,7 @@ def test_heading_of_a_cause(fields: dict[str, Any], expected: str) -> None:
         ({"update": "reminder", "managed_by": "SAM"}, [f"{LOCATION}, managed by SAM"]),
         (
             {"update": "reminder", "status": set_author(role="Admin")},
-            [f"{LOCATION}, changed by alice (Admin)"],
+            [f"{LOCATION}, changed by alice (role Admin)"],
         ),
         (
             {"update": "reminder", "status": set_author(role="Admin", others=("bob",))},

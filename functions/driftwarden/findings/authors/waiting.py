@@ -10,7 +10,7 @@ from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.model.edits import AuthorState, Edit
+from driftwarden.findings.model.edits import Edit
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
@@ -47,11 +47,9 @@ def can_wait_for_author(edit: Edit, before: FindingHistory, evidence: ScanEviden
 
 def is_record_late(edit: Edit, now: str) -> bool:
     """Return whether no record explains an edit at a lookup, and it is too early to call that unknown."""
-    author = edit.author
-    if author is None or author.state is not AuthorState.PENDING:
+    if edit.author is None:
         return False
-    has_record = any(writer.certainty != "resource only" for writer in author.writers)
-    return not has_record and not has_elapsed(edit.seen_at, now, EVENT_HISTORY_LAG)
+    return edit.author.lacks_record and not has_elapsed(edit.seen_at, now, EVENT_HISTORY_LAG)
 
 
 def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:

@@ -149,11 +149,19 @@ class Author:
         return actor
 
     @property
+    def lacks_record(self) -> bool:
+        """Whether a later lookup may find the write, because no record shows one of the property."""
+        has_record = any(writer.certainty != "resource only" for writer in self.writers)
+        return self.state is AuthorState.PENDING and not has_record
+
+    @property
     def description(self) -> str:
         """For example `role Release (confirmed)`, or `unknown, because event history shows no write`."""
         if self.confirmed_role:
             return f"role {self.role} (confirmed)"
         text = f"unknown, because {self.doubt}"
+        if self.lacks_record:
+            text = f"not known yet, because {self.doubt}"
         if self.writers:
             names = sorted(writer.name for writer in self.writers)
             text = f"{' or '.join(names)} (not confirmed, because {self.doubt})"

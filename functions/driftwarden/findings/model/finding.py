@@ -18,6 +18,7 @@ from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
 from driftwarden.core.finding_status import FindingStatus, append_earlier_writers
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path, parse_path, parse_printed_path
+from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import Severity, SeverityLevel, StackId
 from driftwarden.core.redacted import PrintedPath
@@ -275,6 +276,14 @@ class TrackedFinding:
         if self.attribution.author is None or self.level is SeverityLevel.CRITICAL:
             return ""
         return self.attribution.author.role
+
+    @property
+    def is_author_late(self) -> bool:
+        """Whether the last scan came too early for CloudTrail to show who wrote an open finding's value."""
+        author = self.attribution.author
+        if not (self.is_open and author and author.lacks_record):
+            return False
+        return not has_elapsed(self.timeline.since, self.timeline.last_seen, EVENT_HISTORY_LAG)
 
     @property
     def author_description(self) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
+from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command, format_stack_command
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.installation import get_installation
 from driftwarden.core.managed_stacks import find_managing_tool
@@ -23,6 +23,7 @@ from driftwarden.reports.next_steps import GateInputStep, NextStep
 from driftwarden.reports.stack_commands import StackCommands
 
 _MAX_STEP_LENGTH: Final = 1_200
+_LOOK_AGAIN_ADVICE: Final = "For the author, scan again in 15 minutes, and then run `explain`"
 _TRUST_ADVICE: Final = "If the other account is your vendor's, add it to `trusted_accounts` in the rule file"
 """Not a command, because the account may be an intruder's."""
 
@@ -89,6 +90,9 @@ def _list_leading_steps(outline: Outline, deployment: str) -> list[NextStep]:
             if len(outline.stacks) > 1:
                 scope += f". They apply only to stack {stack.name}"
             steps.insert(0, NextStep(scope))
+    history = outline.loader.load_history(stack)
+    if history and any(item.is_author_late for item in history.findings):
+        steps.append(NextStep(_LOOK_AGAIN_ADVICE, format_stack_command(deployment, "scan", stack)))
     is_tag = finding.is_open and finding.level is SeverityLevel.LOW and finding.path.startswith("Tags.")
     if is_tag and outline.is_grouped and not finding.assessment.rule_roles:
         options = ("--all-stacks", "--max-severity", "low", "--reason", "added by another tool")

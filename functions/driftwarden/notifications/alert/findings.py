@@ -52,6 +52,7 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
         ),
         state=finding.state,
         status=_shorten_record(finding.status),
+        is_author_late=finding.is_author_late,
         kind=finding.kind,
         construct_path=finding.resource.construct_path,
         physical_id=finding.resource.physical_id,

@@ -18,6 +18,7 @@ from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingState
 from driftwarden.notifications.alert.classification import get_severity
 from driftwarden.notifications.alert.entries import EntryBuilder, get_entry_update
@@ -27,7 +28,7 @@ from driftwarden.notifications.alert.notes import format_extent, is_rule_file_in
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.causes import Cause, Update
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.sentence import remove_details
+from driftwarden.reports.sentence import format_name, format_property, remove_details
 
 _FAILURE_CAUSES: Final = {
     AwsUnavailable.__name__: "AWS was unavailable",
@@ -101,20 +102,25 @@ def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
 
 
 def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: Counter[str]) -> Headline:
-    """Name a single failed operation, uncompared resource or ended finding. Otherwise, list the counts."""
+    """Name the first end, or a single failed operation or uncompared resource. Otherwise, list the counts."""
     scan = outline.single_stack_scan
     first = outline.updates[0]
     if scan is None:
-        return Headline(format_cause(first.cause))
+        return Headline(_name_cause(first.cause))
     if counts.total() == 1 and first.cause.topic == "stackFailed":
         return Headline("a stack operation failed")
     if counts.total() == 1 and scan.incomplete_resources:
         return Headline(f"{_format_name(scan.incomplete_resources[0])} not compared")
-    if counts.total() == 1 and first.change == "ended":
+    if first.change == "ended":
         finding = entries.describe(first)
-        if not finding.names_resource:
+        word = _get_word(outline, first)
+        if finding.path not in ("", UNMANAGED_PATH):
+            text = f"{word}: {format_property(finding.path)}"
+            return Headline(text, _format_name(finding), _count_others(word, counts))
+        if counts.total() == 1 and finding.names_resource:
+            return Headline(f"{_format_name(finding)} {word}")
+        if counts.total() == 1:
             return Headline(finding.reason)
-        return Headline(f"{_format_name(finding)} {_get_word(outline, first)}")
     return Headline(", ".join(f"{count:,} {word}" for word, count in counts.items()) or "not fully checked")
 
 
@@ -134,15 +140,21 @@ def _describe_leading(finding: AlertFinding, word: str, counts: Counter[str]) ->
     text = remove_details(finding.summary)
     if word != _WORDS["new"]:
         text = f"{word}: {text}"
-    rest = ""
-    for other, count in (counts - Counter([word])).items():
-        if other == word:
-            rest += f", {count:,} more"
-        else:
-            rest += f", {count:,} {other}"
+    rest = _count_others(word, counts)
     if not finding.names_resource:
         return Headline(text, counts=rest)
     return Headline(text, _format_name(finding), rest)
+
+
+def _count_others(word: str, counts: Counter[str]) -> str:
+    """Format `, 2 more, 1 resolved` for the updates besides the named one, which has this word."""
+    text = ""
+    for other, count in (counts - Counter([word])).items():
+        if other == word:
+            text += f", {count:,} more"
+        else:
+            text += f", {count:,} {other}"
+    return text
 
 
 def _count_words(outline: Outline) -> Counter[str]:
@@ -178,7 +190,7 @@ def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
     """Return the sentence that all updates share, or else their count with the first one as an example."""
     stacks = outline.stacks
     if outline.grouping == "deleted":
-        names = ", ".join(stack.name for stack in stacks[:_MAX_STACK_NAMES])
+        names = ", ".join(format_name(stack.name, "a stack") for stack in stacks[:_MAX_STACK_NAMES])
         return Headline(f"{len(stacks):,} stacks were deleted: {names}")
     sentences = _list_sentences(outline.causes[0], outline, entries)
     is_uniform = len(set(sentences)) == 1 and len(outline.causes) == 1
@@ -202,7 +214,7 @@ def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBui
     if first.stack is None and isinstance(first.item, Notice):
         return [update.item.message.rstrip(".") for update in group if isinstance(update.item, Notice)]
     if outline.leading_update is None or first.cause.kind == "accepted":
-        return [format_cause(first.cause)]
+        return [_name_cause(first.cause)]
     sentences = [remove_details(entries.describe(u).summary) for u in group[:_MAX_COMPARED_SENTENCES]]
     if first.change == "transient":
         return [f"has ended: {sentence}" for sentence in sentences]
@@ -210,4 +222,12 @@ def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBui
 
 
 def _format_name(item: AlertFinding | ResourceResult) -> str:
-    return shorten_middle(shorten_path(item.construct_path) or item.logical_id, _NAME_LENGTH)
+    name = format_name(shorten_path(item.construct_path), "") or format_name(item.logical_id, "a resource")
+    return shorten_middle(name, _NAME_LENGTH)
+
+
+def _name_cause(cause: Cause) -> str:
+    """Like `format_cause`, for a subject. Whoever may tag a resource chooses a tag's key."""
+    if cause.topic.startswith("Tags."):
+        cause = cause._replace(topic=format_property(cause.topic))
+    return format_cause(cause)

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten_middle
+from driftwarden.reports.sentence import format_name
 
 MAX_BYTES: Final = 200_000
 """Leaves a margin below the SNS limit of 262,144 bytes. Both include the message attributes."""
@@ -81,7 +82,7 @@ def format_subject(level: str, kind: str, name: str, summary: Headline | str, lo
     place = ": "
     if location:
         place = f" {location}: "
-    name = _NESTED_STACK_NAME.sub(r"\1", name)
+    name = _NESTED_STACK_NAME.sub(r"\1", format_name(name, "a stack"))
     room = MAX_SUBJECT_LENGTH - len(head) - len(place)
     if isinstance(summary, str):
         summary = Headline(summary)

@@ -5,7 +5,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 
 from pydantic import BeforeValidator, Field
 
-from driftwarden.core.finding_status import ChangeActor, FindingStatus, format_earlier_writers
+from driftwarden.core.finding_status import ChangeActor, FindingStatus
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten_middle
@@ -82,6 +82,7 @@ class AlertFinding(AlertEntry):
     severity: Annotated[Severity, Record()]
     state: FindingState
     status: Annotated[FindingStatus, Record(who=StoredActor)] | None = None
+    is_author_late: bool = Field(default=False, description="CloudTrail may still show who made the change.")
     notes: list[_Text] = Field(default=[], description="Sentences that the email prints with the finding.")
     kind: Kind | None = None
     source: Source | None = Field(default=None, description="Where the expected value comes from.")
@@ -119,13 +120,6 @@ class AlertFinding(AlertEntry):
         if self.status is None:
             return None
         return self.status.who
-
-    @property
-    def earlier_writers(self) -> str:
-        """A text that names who else wrote the property since the last scan, or ""."""
-        if self.status is None:
-            return ""
-        return format_earlier_writers(self.status.earlier_writers)
 
 
 class AlertNotice(AlertEntry):
@@ -174,7 +168,7 @@ class AlertDigestLine(JsonModel):
 
     section: DigestSection
     severity: SeverityLevel
-    author: _Name = ""
+    author: _Message = ""
     type: _Text = ""
     path: _Text = ""
     logical_id: _Text = ""

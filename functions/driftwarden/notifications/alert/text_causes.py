@@ -14,7 +14,7 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model.finding import OPEN_STATES, SUPPRESSED_STATES
 from driftwarden.notifications.alert.model import AlertCause, AlertDocument, AlertFinding, AlertNotice
 from driftwarden.notifications.alert.notes import format_extent
-from driftwarden.notifications.alert.text_entries import format_entry
+from driftwarden.notifications.alert.text_entries import format_entry, format_writers
 from driftwarden.reports.display import format_levels
 
 _MAX_CAUSES: Final = 5
@@ -104,26 +104,13 @@ def _format_examples(examples: Sequence[_Entry]) -> list[str]:
     return lines
 
 
-def _format_writers(finding: AlertFinding) -> str:
-    text = ""
-    if who := finding.author:
-        length = _TEXT_LENGTH if who.others else _NAME_LENGTH
-        text = f", changed by {shorten_middle(who.summary, length)}"
-        # The caller chooses its session name, so only the role tells an intruder from a pipeline.
-        if who.role and not who.others:
-            text += f" ({shorten_middle(who.role, _NAME_LENGTH)})"
-    if finding.earlier_writers:
-        text += f"; {shorten_middle(finding.earlier_writers, _TEXT_LENGTH)}"
-    return text
-
-
 def _format_location(entry: _Entry) -> str:
     text = f"{shorten_middle(entry.stack, _NAME_LENGTH)}, {entry.region}, account {entry.account}"
     if isinstance(entry, AlertFinding) and entry.names_resource:
         name = shorten_path(entry.construct_path) or entry.logical_id
         text += f": {shorten_middle(name, _NAME_LENGTH)} ({entry.id})"
         if entry.state in OPEN_STATES or entry.update == "transient":
-            text += _format_writers(entry)
+            text += format_writers(entry)
     if entry.managed_by:
         text += f", managed by {entry.managed_by}"
     return text

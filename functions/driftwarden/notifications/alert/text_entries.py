@@ -7,10 +7,13 @@ reason) and an `origin` (who made or accepted the change). A transient value was
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Final, NamedTuple
 
+from driftwarden.core.finding_status import format_earlier_writers
 from driftwarden.core.findings import Suppression, SuppressionKind
-from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.names import format_count, join_names, truncate_list
+from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import find_excerpt_start, format_json, shorten_middle
 from driftwarden.core.model import ABSENT
 from driftwarden.findings.model.finding import OPEN_STATES, SUPPRESSED_STATES, FindingState
@@ -19,7 +22,7 @@ from driftwarden.notifications.alert.model import AlertError, AlertFinding, Aler
 
 LINE_LENGTH: Final = 100
 _PATH_LENGTH: Final = 80
-_PERSON_LENGTH: Final = 60
+_MAX_WRITERS: Final = 4
 _VALUE_LENGTH: Final = 48
 _TEXT_LENGTH: Final = 300
 """Reasons and errors often end with the fix, so they may wrap."""
@@ -76,21 +79,45 @@ def format_gap(gap: AlertGap) -> EntryText:
 
 
 def format_author(finding: AlertFinding) -> str:
-    """Say who made an open finding's change and when, or that this is unknown."""
+    """Say who made an open finding's change and when, or that this is unknown.
+
+    No name is cut, because that could leave a session name without its role.
+    """
     if finding.status is None:
         return ""
     text = f"Seen since {finding.status.since}, author unknown."
+    if finding.is_author_late:
+        text = f"Seen since {finding.status.since}."
     if who := finding.author:
-        person = who.person
-        if who.role:
-            person += f" ({who.role})"
-        person = shorten_middle(person, _PERSON_LENGTH)
-        text = f"{_CERTAINTY_LABELS[who.certainty]} {person} at {who.time}, with {who.event}."
+        text = f"{_CERTAINTY_LABELS[who.certainty]} {who.name} at {who.time}, with {who.event}."
         if who.others:
-            text += f" Or by {shorten_middle(', '.join(who.others), _TEXT_LENGTH)}."
-    if earlier := finding.earlier_writers:
-        text += f" {shorten_middle(earlier[0].upper() + earlier[1:], _TEXT_LENGTH)}."
+            text += f" Or by {escape_controls(join_names(who.others, _MAX_WRITERS))}."
+    if finding.is_author_late:
+        text += " The author is not known yet, because CloudTrail can be 15 minutes late."
+    if earlier := _format_earlier_writers(finding):
+        text += f" {earlier[0].upper()}{earlier[1:]}."
     return text
+
+
+def format_writers(finding: AlertFinding) -> str:
+    """Continue a sentence with `, changed by alice (role Admin); earlier writer: bob`, as far as known."""
+    text = ""
+    if who := finding.author:
+        text = f", changed by {escape_controls(replace(who, others=who.others[:_MAX_WRITERS]).summary)}"
+        if more := who.others[_MAX_WRITERS:]:
+            text += f" or {len(more):,} more"
+    if finding.is_author_late:
+        text += ", author not known yet"
+    if earlier := _format_earlier_writers(finding):
+        text += f"; {earlier}"
+    return text
+
+
+def _format_earlier_writers(finding: AlertFinding) -> str:
+    if finding.status is None:
+        return ""
+    names = truncate_list(finding.status.earlier_writers, _MAX_WRITERS)
+    return escape_controls(format_earlier_writers(names))
 
 
 def _format_finding(finding: AlertFinding) -> EntryText:
@@ -112,11 +139,7 @@ def _format_finding(finding: AlertFinding) -> EntryText:
 
 def _format_transient(finding: AlertFinding) -> EntryText:
     rating = f"{finding.severity.level.upper()}: {finding.severity.reason or finding.summary}."
-    seen = f"Seen at {finding.seen_at}"
-    if finding.author:
-        seen += f", changed by {shorten_middle(finding.author.summary, LINE_LENGTH)}"
-    if finding.earlier_writers:
-        seen += f"; {shorten_middle(finding.earlier_writers, _TEXT_LENGTH)}"
+    seen = f"Seen at {finding.seen_at}{format_writers(finding)}"
     return _build_text(finding, finding.path, rating, f"{seen}. It has ended: {finding.reason}.")
 
 

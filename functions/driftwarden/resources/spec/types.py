@@ -117,6 +117,8 @@ class ResourceType:
         logged_id_fields: The fields of a logged request that name the resource's parents, and last the
             resource. A write to another resource can contain the same name elsewhere, as in a role's ARN.
         logged_values: Where CloudTrail shows written values that a request does not have by name.
+        address_lists: The lists whose elements' paths contain a network address. A tool uses other addresses
+            each time, so `ignore --by` covers the whole list.
         console_page: Console path with `{id}`, `{id.N}` and `{props.NAME}` placeholders. Without it, the link
             is built from the resource's ARN.
         undelete: The operation that cancels a deletion, and when it is available.
@@ -181,6 +183,7 @@ class ResourceType:
     # Reporting
     logged_id_fields: tuple[str, ...] = ()
     logged_values: tuple[LoggedValue, ...] = ()
+    address_lists: tuple[str, ...] = ()
     console_page: str = ""
     undelete: str = ""
     restore: str = ""

@@ -22,8 +22,9 @@ from driftwarden.core.advice import format_cli_command, format_stack_command
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.finding_ids import complete_id, require_full_id
 from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.model import Path, SeverityLevel, SourceKind
 from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.rule_file import parse_rule_file
@@ -33,6 +34,7 @@ from driftwarden.reports.rule_text import (
     format_ignore_rule,
     remove_ignore_rules,
 )
+from driftwarden.resources.registry import get_declaration
 from driftwarden.state.control import ControlStore
 
 
@@ -125,7 +127,20 @@ def _format_rule(
     # An alert has the level that an override has set, but a rule needs the built-in one.
     if not limit.is_at_least(role_level or finding.severity.level):
         level = limit
-    return format_author_rule(pattern, finding, role, level, options.rule_reason)
+    path: Path = finding.path
+    if _is_in_address_list(finding):
+        path = path[:1]
+        session.out.print_line(
+            f"The finding's path contains an address, so the rule covers all of {format_path(path)}: "
+            f"any entry that role {role} adds, changes or removes, up to its max_severity."
+        )
+    return format_author_rule(pattern, finding.logical_id, path, role, level, options.rule_reason)
+
+
+def _is_in_address_list(finding: Finding) -> bool:
+    """Return whether a finding is an element of a list such as a security group's rules."""
+    declaration = get_declaration(finding.resource_type)
+    return declaration is not None and len(finding.path) > 1 and finding.path[0] in declaration.address_lists
 
 
 def _find_role_level(target: StoredFinding, role: str) -> SeverityLevel | None:

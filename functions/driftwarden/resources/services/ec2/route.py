@@ -53,6 +53,7 @@ def _list_associations(context: ResourceRead) -> list[str]:
 
 ROUTE_TABLE = ParentType(
     name="AWS::EC2::RouteTable",
+    address_lists=("Routes",),
     console_page="vpcconsole/home#RouteTableDetails:RouteTableId={id}",
     not_found_codes=_ROUTE_TABLE_NOT_FOUND_CODES,
     calls=(Call("DescribeRouteTables", {"RouteTableIds": ["{id}"]}, result_path="RouteTables.0"),),

@@ -219,6 +219,7 @@ SECURITY_GROUP = ResourceType(
     name="AWS::EC2::SecurityGroup",
     reader_id="{attrs.GroupId}",
     attributes=_GROUP_ATTRIBUTES,
+    address_lists=("SecurityGroupEgress", "SecurityGroupIngress"),
     console_page="ec2/home#SecurityGroup:groupId={id}",
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("DescribeSecurityGroups", {"GroupIds": ["{id}"]}, result_path="SecurityGroups.0"),),

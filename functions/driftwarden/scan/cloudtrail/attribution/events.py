@@ -172,10 +172,15 @@ def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
 
 def _describe_principal(identity: Any) -> str:
     """Return the most specific name in a `userIdentity`, preferring a person to a role or account."""
-    if source_identity := get_field(identity, "sessionContext", "sourceIdentity"):
-        return source_identity
     kind = get_field(identity, "type")
     arn = get_field(identity, "arn")
+    if kind == "FederatedUser":
+        # The caller chooses the name, and its issuer is an IAM user or the root user (GetFederationToken).
+        issuer = get_field(identity, "sessionContext", "sessionIssuer", "userName")
+        issuer = issuer or get_field(identity, "sessionContext", "sessionIssuer", "arn").rpartition(":")[2]
+        return f"{arn.rpartition('/')[2]} (federated by {issuer or 'an unknown user'})"
+    if source_identity := get_field(identity, "sessionContext", "sourceIdentity"):
+        return source_identity
     user = get_field(identity, "onBehalfOf", "userId")
     # Sessions of permission sets also have this opaque id, but Identity Center names them after the user.
     if user and f":assumed-role/{IDENTITY_CENTER_PREFIX}" not in arn:

@@ -77,7 +77,7 @@ PERSON = (f"{OWN}:role/Admin/job", "job (role Admin)")
                 type="FederatedUser", arn=f"arn:aws:sts::{OWN}:federated-user/x", sessionContext=ISSUED_BY_ANN
             ),
             f"{OWN}:user/ann",
-            "x",
+            "x (federated by ann)",
         ),
         "Identity Center user": (
             sign(type="IdentityCenterUser", accountId=OWN, onBehalfOf={"userId": "u-1"}),
