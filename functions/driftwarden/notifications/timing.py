@@ -101,9 +101,9 @@ class TimingRule:
             return Timing.AWAITS_AUTHOR
         if change.breaks_rule:
             return Timing.AT_ONCE
-        if change.action == "ignored":
-            return Timing.DIGEST  # The alert about the rule is the receipt.
-        if change.action == "ended" and update.stack in self._deleted_for_digest:
+        # The alert about a new rule is the receipt for the findings that it ends.
+        is_told_by_rule = change.action == "ignored"
+        if is_told_by_rule or (change.action == "ended" and update.stack in self._deleted_for_digest):
             return Timing.DIGEST
         if self._is_immediate(update, changes):
             return Timing.AT_ONCE
