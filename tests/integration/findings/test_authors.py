@@ -150,7 +150,7 @@ class TestKnownTool:
         shop.release(66, "Intruder")
         text = shop.run()
         assert "web:66" in text
-        assert "(Intruder)" in text
+        assert "(role Intruder)" in text
 
     def test_late_record_of_another_writer_prevents_hiding_a_variable(self, shop: Shop) -> None:
         shop.set_variable("4")
@@ -226,7 +226,7 @@ class TestKnownTool:
             shop.log(build_function_update("api"), role)
             texts.append(shop.run())
         assert texts[-2] == ""
-        assert "(Intruder)" in texts[-1]
+        assert "(role Intruder)" in texts[-1]
         assert "Harbor" not in str([texts, str(shop.account.objects), shop.read_digest()])
 
     def test_critical_value_always_alerts(self, shop: Shop) -> None:

@@ -165,7 +165,8 @@ class TestResolution:
     def test_ignore_rule_closes_with_its_reason(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
         hidden = as_ignored(make_drifted().changes[0], reason="tuned by hand")
-        (closed,) = timeline.scan(make_clean(changes=(hidden,))).closed
+        assert not timeline.scan(make_clean(changes=(hidden,))).closed, "the rule's alert is the receipt"
+        (closed,) = timeline.history.findings
         assert (closed.state, "tuned by hand" in closed.end_reason) == ("ignored", True)
         assert not timeline.scan(make_clean(changes=(hidden,))).is_alert_due
         assert get_logical_ids(timeline.scan(make_drifted()).new) == ["Queue"]
