@@ -158,6 +158,7 @@ class ResourceState:
         no_echo_patterns: The texts at `no_echo_leaves`, with a reference in place of each secret part.
         secret_versions: The declarations with secrets that an unfinished or rolled-back deploy may have left
             live. They decide what is masked, and are never compared.
+        has_unknown_versions: Whether there may be more of them, because a stack event could not be read.
         is_deployed: Unknown if the resource failed, or another stack's deployment may still change it. It
             then explains no live value.
         is_retained: Whether a deployment that removes the resource from the stack leaves it in AWS.
@@ -193,6 +194,7 @@ class ResourceState:
     has_lossy_text: bool = False
     no_echo_patterns: tuple[str, ...] = field(default=(), repr=False)
     secret_versions: tuple[ResourceState, ...] = field(default=(), repr=False, compare=False)
+    has_unknown_versions: bool = field(default=False, repr=False, compare=False)
     is_deployed: Answer = YES
     is_retained: bool = False
     may_be_imported: bool = field(default=False, repr=False, compare=False)

@@ -24,6 +24,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import resolve_baseline
+from driftwarden.secrets.by_path.mask import merge_masks
 from driftwarden.secrets.output.moved import mask_moved_secrets
 
 
@@ -62,10 +63,12 @@ def _compare_with_template(scanner: ResourceScanner, scanned: ResourceScanResult
     for item in find_differences(record, baseline.values, live, report_operation(scanner).context):
         if not overlaps(item.path, edited_paths) and _is_written_by_deploy(record, item):
             differences.append(replace(item, source=Source.TEMPLATE))
+    baseline = mask_moved_secrets(baseline, record.resource_type, live)
+    mask = merge_masks(baseline.mask, scanner.collect_secrets(record, baseline, live).version_mask)
     return replace(
         scanned,
         record=record,
-        resolved_baseline=mask_moved_secrets(baseline, record.resource_type, live),
+        resolved_baseline=replace(baseline, mask=mask),
         differences=tuple(differences),
         findings=(),
         copies={},

@@ -30,6 +30,7 @@ from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
 from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import read_other_sources, register_unneeded_secrets
+from driftwarden.scan.resource.unread_secrets import UNREAD_SECRETS_WARNING, mask_unread_secrets
 from driftwarden.scan.resource.unsettled import exclude_unsettled
 from driftwarden.scan.scanner_factory import create_scanners
 from driftwarden.scan.settings import ScanSettings
@@ -160,6 +161,7 @@ def rescan_resource(
     result = scanner.scan_resource(scanner.state.records[record.logical_id])
     (result,) = _compare_with_snapshot(scanner, [result], settings)
     (result,) = _verify_results(scanner, [result])
+    mask_unread_secrets(scanner.state, [result], scanner.resolver.redactor)
     if not settings.includes_unsettled:
         result = exclude_unsettled(result, strict=settings.strict)
     return _create_evaluator(scanner, settings, RuleUsage()).evaluate(result)
@@ -294,6 +296,7 @@ def _evaluate_stack(
     only = settings.only
     redactor = scanner.resolver.redactor
     evaluator = _create_evaluator(scanner, settings, usage)
+    masks_more = mask_unread_secrets(state, found, redactor)
 
     included = found
     if not settings.includes_unsettled:
@@ -306,6 +309,8 @@ def _evaluate_stack(
     warnings = list(state.warnings)
     if only:
         warnings.append(PARTIAL_SCAN_WARNING)
+    if masks_more:
+        warnings.append(UNREAD_SECRETS_WARNING)
     warnings += evaluator.iter_warnings(ordered)
 
     report = StackReport(

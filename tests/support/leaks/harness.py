@@ -130,8 +130,16 @@ class LeakHarness:
         return result
 
     def run_scanner(self, **event: Any) -> Outputs:
-        """Invoke the scanner Lambda function and return its outputs."""
-        return self._invoke("scan", self._handlers.scan, {"stack": STACK, "region": REGION, **event})
+        """Invoke the scanner Lambda function twice, and return the outputs of both scans.
+
+        The second scan takes other paths, because it finds what the first one stored.
+        """
+        event = {"stack": STACK, "region": REGION, **event}
+        outputs = self._invoke("scan", self._handlers.scan, event)
+        sent = list(self.sent)
+        repeated = self._invoke("repeat", self._handlers.scan, event)
+        self.sent[:0] = sent
+        return outputs | {f"second scan, {name}": text for name, text in repeated.items()}
 
     def run_digest(self) -> Outputs:
         """Invoke the digest function on the day of its weekly list, and return its outputs."""

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.cloudformation.fake import FakeStack, History
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT
@@ -16,11 +17,12 @@ from tests.support.memory.tool_estate import MemoryAccount, build_policy, build_
 
 __all__ = ["memory_environment"]
 
+SOURCE = ("--source", "cloudformation")
 SECRET = "maple-lantern-4417"
 OWN = {"Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"}, "Action": "sts:AssumeRole"}
 
 
-def build_trust(team: str) -> dict[str, Any]:
+def build_trust(team: Any) -> dict[str, Any]:
     return build_policy(**OWN, Condition={"StringEquals": {"aws:PrincipalTag/team": team}})
 
 
@@ -137,3 +139,74 @@ def test_secret_from_before_the_last_successful_deploy_hides_no_edit(account: Me
     account.get("Shop", "Worker")["AssumeRolePolicyDocument"] = build_trust("intruders-team")
 
     assert "intruders-team" in scan_twice(account)
+
+
+class TestUnreadEvents:
+    @pytest.mark.parametrize("deploy", DEPLOYS)
+    def test_changed_texts_are_masked(
+        self, account: MemoryAccount, deploy: Callable[[FakeStack], None]
+    ) -> None:
+        deploy(account.api.stacks["Shop"])
+        account.api.errors["DescribeStackEvents"] = "Throttling"
+        open_role(account, "Worker")
+
+        outputs = scan_twice(account)
+
+        assert "a stack event could not be read" in outputs
+        assert SECRET not in outputs
+
+    def test_truncated_event_with_a_mask_counts_as_unread(self, account: MemoryAccount) -> None:
+        stack = account.api.stacks["Shop"]
+        fail_before_role(stack)
+        for event in stack.events:
+            event["ResourceProperties"] = event.get("ResourceProperties", "")[:-1]
+        open_role(account, "Worker")
+
+        assert SECRET not in scan_twice(account)
+
+    def test_explain_prints_no_values(self, account: MemoryAccount) -> None:
+        fail_before_role(account.api.stacks["Shop"])
+        account.api.errors["DescribeStackEvents"] = "AccessDenied"
+
+        result = invoke_cli_without_capsys("explain", "Shop", "Worker", *SOURCE, "--json")
+
+        assert "cloudformation:DescribeStackEvents" in result.output
+        assert SECRET not in result.output
+
+    def test_successful_stack_needs_no_events(self, account: MemoryAccount) -> None:
+        assert SECRET in scan_twice(account)
+        assert "DescribeStackEvents" not in account.api.calls
+
+
+@pytest.mark.parametrize("arguments", [("drift", "Shop"), ("explain", "Shop", "Worker", "--json")])
+def test_commands_mask_even_a_short_secret(account: MemoryAccount, arguments: tuple[str, ...]) -> None:
+    fail_before_role(account.api.stacks["Shop"])
+    account.get("Shop", "Worker")["AssumeRolePolicyDocument"] = build_trust("q7z")
+    open_role(account, "Worker")
+
+    output = invoke_cli_without_capsys(*arguments, *SOURCE).output
+
+    assert "AssumeRolePolicyDocument" in output
+    assert "q7z" not in output
+
+
+@pytest.mark.parametrize(
+    "rules", [b"", b'[[ignore]]\nlogical_id = "Worker"\npath = "*"\nreason = "migration"\n']
+)
+def test_secret_of_a_deploy_that_starts_during_the_scan_is_masked(
+    account: MemoryAccount, monkeypatch: pytest.MonkeyPatch, rules: bytes
+) -> None:
+    account.objects["ignore.toml"] = rules
+    read = account._read
+
+    def deploy_before_read(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        if operation == "GetRole" and "Team" not in account.api.stacks["Shop"].template["Parameters"]:
+            role = build_role("worker", build_trust({"Ref": "Team"}))
+            account.api.deploy("Shop", {"Worker": role}, parameters={"Team": "****"}).set_status(
+                "UPDATE_IN_PROGRESS"
+            )
+        return read(operation, request)
+
+    monkeypatch.setattr(account, "_read", deploy_before_read)
+
+    assert SECRET not in scan_twice(account)

@@ -88,6 +88,23 @@ class ValueEncoder:
             return value
         return stored
 
+    def encode_again(self, values: Properties, stored: Properties) -> dict[str, Any]:
+        """Like `encode`, but keep the keyed hash of each unchanged value in `stored`.
+
+        The scan that stored it knew a secret in it. This scan may not have read that secret.
+        """
+        kept: dict[str, Any] = self._keep_keyed(self.encode(values), values, stored)
+        return kept
+
+    def _keep_keyed(self, encoded: Any, value: Any, stored: Any) -> Any:
+        if is_keyed(stored) and self.may_match(stored, value):
+            return stored
+        if all(isinstance(item, Mapping) for item in (encoded, value, stored)):
+            return {name: self._keep_keyed(item, value[name], stored.get(name)) for name, item in encoded.items()}
+        if all(isinstance(item, list) for item in (encoded, value, stored)) and len(value) == len(stored):
+            return list(map(self._keep_keyed, encoded, value, stored))
+        return encoded
+
     def hash_without_secrets(self, path: Path, value: Any) -> str:
         """Return a hash of a value without its secrets."""
         if value is ABSENT:

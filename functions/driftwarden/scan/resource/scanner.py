@@ -61,6 +61,7 @@ from driftwarden.scan.resource.result import (
 )
 from driftwarden.scan.resource.rotation import rate_rotated_copies
 from driftwarden.scan.resource.schedules import find_added_schedules
+from driftwarden.scan.resource.unread_secrets import record_read
 from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
 from driftwarden.secrets import ReferenceResolver, ResolvedBaseline, register_live_secrets, resolve_baseline
@@ -69,7 +70,9 @@ from driftwarden.secrets.output.moved import mask_moved_secrets
 from driftwarden.secrets.resolve.required_reads import NOT_READ_YET
 
 
-class _Secrets(NamedTuple):
+class LiveSecrets(NamedTuple):
+    """The values at a read's secret paths, and the paths that only its `secret_versions` mark as secret."""
+
     values: tuple[str, ...]
     version_mask: SecretMask | None
 
@@ -151,6 +154,7 @@ class ResourceScanner:
             result = self._scan_children(result, batched=prefetched is not None)
         except Exception as error:
             result = describe_internal_error(record, error)
+        record_read(result, self.state, self.resolver.redactor)
         return result
 
     def _scan(self, record: ResourceState, prefetched: PrefetchedResponses | None) -> ResourceScanResult:
@@ -265,7 +269,7 @@ class ResourceScanner:
         resolve = partial(resolve_baseline, state=self.state, resolver=self.resolver, live=live)
         if resolved.is_provisional:
             resolved = resolve(record)
-        secrets = self._collect_secrets(record, resolved, live)
+        secrets = self.collect_secrets(record, resolved, live)
         try:
             read_context.record = confirm_outputs(record, live, self.context, resolve)
         except ValueUnavailable as error:
@@ -305,9 +309,9 @@ class ResourceScanner:
         )
         return exclude_pending(result, expected, self.context)
 
-    def _collect_secrets(
+    def collect_secrets(
         self, record: ResourceState, resolved: ResolvedBaseline, live: Properties
-    ) -> _Secrets:
+    ) -> LiveSecrets:
         """Register what is secret in a read, according to each declaration that the resource may have."""
         values = register_live_secrets(live, record, resolved)
         mask = None
@@ -316,7 +320,7 @@ class ResourceScanner:
             baseline = resolve_baseline(version, self.state, self.resolver, live=live)
             values += register_live_secrets(live, version, baseline, set(iter_strings(record.properties)))
             mask = merge_masks(mask, mask_moved_secrets(baseline, record.resource_type, live).mask)
-        return _Secrets(values, mask)
+        return LiveSecrets(values, mask)
 
     def _compare(self, expected: ExpectedState, live: Properties, read_context: ReadContext) -> _Comparison:
         """Compare, and do it again if a field differs only because botocore cannot read it."""

@@ -110,10 +110,9 @@ class ExpectedValuesBuilder:
             changed = self.findings.list_open_paths(result)
             if stored.side_effects:
                 changed += [change.path for change in stored.side_effects.changes]
-            old = update_read_formats(
-                old, changed, encoder.encode(read_undeclared_values(result, record)), record
-            )
-            old = adoption.filter_new_formats(old, stored.deployment.undeclared_values or {})
+            earlier = old.undeclared_values or {}
+            read = encoder.encode_again(read_undeclared_values(result, record), earlier)
+            old = adoption.filter_new_formats(update_read_formats(old, changed, read, record), earlier)
         # The ETag identifies the stack's state, so an equal one means that nothing was deployed.
         if old.state_etag == origin.etag:
             return stored, old

@@ -136,6 +136,10 @@ class SnapshotStore:
         snapshot_id = loaded.id or uuid4().hex
 
         stored = follow_resources(loaded.resources, state)
+        if any(_is_read_anew(result, stored, state) for result in results):
+            # No difference shows the values that are stored now, but they can have a copy of any secret.
+            for record in state.records.values():
+                scanner.resolver.resolve_all(record, state)
         checker = self._create_checker(scanner, self._list_earlier_findings(), snapshot_id)
         differ = SnapshotDiffer(
             scanner=scanner,
@@ -234,6 +238,16 @@ class SnapshotStore:
         except PublishError as error:
             log.warning("Open findings were not checked: %s", error)
             return None
+
+
+def _is_read_anew(
+    result: ResourceScanResult, stored: Mapping[str, ResourceSnapshot], state: StackState
+) -> bool:
+    """Return whether this is the first successful read of a resource since the stack was deployed."""
+    if result.live is None:
+        return False
+    snapshot = stored.get(result.record.logical_id)
+    return not (snapshot and snapshot.deployment and snapshot.deployment.state_etag == state.origin.etag)
 
 
 def _merge_resources(

@@ -24,7 +24,7 @@ from typing import Any, Final, TypeVar
 from driftwarden.aws.console import decode_console_url
 from driftwarden.core.findings import RedactedResource, ResourceResult, StackReport, Suppression
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Path, SecretText, Severity
+from driftwarden.core.model import Path, SecretText, Severity, StackRef
 from driftwarden.core.redacted import Redacted, RedactedPath, mark_redacted
 from driftwarden.secrets.by_form.patterns import mask_text_credentials
 from driftwarden.secrets.by_path.aliases import map_path_keys
@@ -54,6 +54,7 @@ class Redactor:
 
     Attributes:
         searched_sources: What was already searched for secrets, so that nested stacks do not search it again.
+        failed_sources: The stack and logical id of each resource whose NoEcho values a read did not return.
     """
 
     def __init__(self) -> None:
@@ -124,6 +125,7 @@ class Redactor:
         """Discard all secrets and references, and rotate the fingerprint key."""
         with self._lock:
             self.searched_sources: set[object] = set()
+            self.failed_sources: set[tuple[StackRef, str]] = set()
             self._added: set[tuple[str, str]] = set()
             self._known_values: set[str] = set()
             self._no_echo_values: set[str] = set()

@@ -62,11 +62,14 @@ class _EventProperties:
         self._read_until_deployed(key)
         return _parse_properties(self._attempted_json.get(key, ""))
 
-    def list_recent(self, logical_id: str) -> list[Item]:
+    def list_written(self, key: _ResourceKey, *, includes_deployed: bool) -> list[str]:
         """Return the distinct `ResourceProperties` since the stack's last successful operation."""
         self._read_until(lambda: self._has_reached_success)
-        parsed = map(_parse_properties, sorted(self._recent_json[logical_id]))
-        return [properties for properties in parsed if properties]
+        texts = set(self._recent_json[key.logical_id])
+        if includes_deployed:
+            self._read_until_deployed(key)
+            texts.add(self._deployed_json.get(key, ""))
+        return sorted(texts)
 
     def _read_until_deployed(self, key: _ResourceKey) -> None:
         self._read_until(lambda: key in self._deployed_json)
@@ -163,9 +166,15 @@ class StackContents:
         """Return the properties of the first write since then, if a stack event has them."""
         return self._event_properties.find_attempted(self._get_key(logical_id))
 
-    def list_recent_properties(self, logical_id: str) -> list[Item]:
-        """Return the properties of a resource's writes since the stack's last successful operation."""
-        return self._event_properties.list_recent(logical_id)
+    def list_written_json(self, logical_id: str, *, includes_deployed: bool) -> list[str]:
+        """Return the properties of a resource's writes since the stack's last successful operation.
+
+        Each is a JSON text, which can be empty or truncated. With `includes_deployed`, that of the resource's
+        last completed write is among them, even if it is older.
+        """
+        return self._event_properties.list_written(
+            self._get_key(logical_id), includes_deployed=includes_deployed
+        )
 
     def _get_key(self, logical_id: str) -> _ResourceKey:
         summary = self.list_resources().get(logical_id, {})

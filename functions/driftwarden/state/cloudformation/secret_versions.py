@@ -7,16 +7,14 @@ happens: a rollback restores the template, and skips a resource that already has
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from contextlib import suppress
+from collections.abc import Mapping
 from dataclasses import replace
 
+from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ResourceState
-from driftwarden.core.property_paths import iter_nodes
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
-from driftwarden.secrets.text.references import REFERENCE_PATTERN
-from driftwarden.state.cloudformation.api import Item
+from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
 from driftwarden.state.cloudformation.contents import StackContents
 from driftwarden.state.cloudformation.description import StackDescription
 from driftwarden.state.cloudformation.loader import StackLoader
@@ -31,32 +29,30 @@ def add_secret_versions(
 ) -> dict[str, ResourceState]:
     """Return the records with their `secret_versions`. Reads events unless the last operation succeeded."""
     completed = dict(records)
-    if stack.has_succeeded:
-        return completed
-
     for name, record in records.items():
-        if record.resource_type == NESTED_STACK_TYPE:
-            continue
-        versions = []
-        with suppress(StateError):
-            for properties in filter(_has_secret, _iter_written_properties(name, stack, contents)):
-                versions.append(
-                    loader.with_event_properties({name: properties}).resources.resolve_record(name)
-                )
-        completed[name] = replace(record, secret_versions=tuple(versions))
+        if not (stack.has_succeeded or record.resource_type == NESTED_STACK_TYPE):
+            completed[name] = _add_versions(record, loader, stack, contents)
     return completed
 
 
-def _iter_written_properties(name: str, stack: StackDescription, contents: StackContents) -> Iterator[Item]:
-    """Yield the properties that a resource may have instead of the template's. Raises StateError."""
-    written = contents.list_recent_properties(name)
-    yield from written
-    if not stack.is_stable:
-        deployed = contents.find_deployed_properties(name)
-        if deployed and deployed not in written:
-            yield deployed
+def _add_versions(
+    record: ResourceState, loader: StackLoader, stack: StackDescription, contents: StackContents
+) -> ResourceState:
+    name = record.logical_id
+    try:
+        # Once a rollback is complete, the template shows what was last deployed.
+        texts = contents.list_written_json(name, includes_deployed=not stack.is_stable)
+    except StateError:
+        return replace(record, has_unknown_versions=True)
 
-
-def _has_secret(properties: Item) -> bool:
-    texts = (node for node in iter_nodes(properties, include_keys=True) if isinstance(node, str))
-    return any(CLOUDFORMATION_MASK in text or REFERENCE_PATTERN.search(text) for text in texts)
+    versions = []
+    is_truncated = False
+    for text in texts:
+        if CLOUDFORMATION_MASK not in text and REFERENCE_PREFIX not in text:
+            continue
+        properties = try_parse_json(text)
+        if isinstance(properties, dict):
+            versions.append(loader.with_event_properties({name: properties}).resources.resolve_record(name))
+        else:
+            is_truncated = True
+    return replace(record, secret_versions=tuple(versions), has_unknown_versions=is_truncated)

@@ -56,7 +56,8 @@ from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_single_resource
-from driftwarden.secrets import LiveResolver, mask_value, register_live_secrets, resolve_baseline
+from driftwarden.secrets import LiveResolver, mask_value, resolve_baseline
+from driftwarden.secrets.by_path.mask import merge_masks
 from driftwarden.secrets.output.moved import mask_moved_secrets
 from driftwarden.secrets.output.physical_ids import mask_physical_id
 
@@ -251,12 +252,18 @@ def _print_live_properties(
     access = ReadAccess(region=state.ref.region, clients=session.clients, rate_limiter=RateLimiter())
     resolver = LiveResolver(session.clients, session.redactor)
     # The response or an error may contain any of the stack's secrets, which a scan collects.
-    scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
+    scan = scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
+    if record.has_unknown_versions:
+        raise ReadError(
+            f"The values of {logical_id} are not printed: the events of {ref.name} show which are secret, "
+            "and could not be read. Allow cloudformation:DescribeStackEvents, or deploy the stack."
+        )
     baseline = resolve_baseline(record, state, resolver)
     match read_resource(record, access, state.records, baseline.template_values):
         case LiveResource(properties):
-            register_live_secrets(properties, record, baseline)
+            secrets = scan.scanner.collect_secrets(record, baseline, properties)
             baseline = mask_moved_secrets(baseline, record.resource_type, properties)
+            baseline = replace(baseline, mask=merge_masks(baseline.mask, secrets.version_mask))
             session.out.print_json(
                 {name: mask_value((name,), value, baseline, record) for name, value in properties.items()}
             )

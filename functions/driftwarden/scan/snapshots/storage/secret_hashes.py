@@ -10,18 +10,18 @@ from __future__ import annotations
 
 import logging
 from base64 import b64decode
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import PublishError, StateError
 from driftwarden.core.model import StackId
-from driftwarden.core.property_paths import iter_strings
 from driftwarden.reports.storage.keys import build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import list_relatives
+from driftwarden.scan.resource.unread_secrets import mark_as_known, mask_possible_secrets
 from driftwarden.scan.snapshots.storage.document import MAX_SECRET_HASHES, StackSnapshot, parse_snapshot
 from driftwarden.secrets import MASK
 from driftwarden.secrets.by_value.hashes import HashMatcher, get_secret_length, hash_secret
@@ -68,7 +68,20 @@ class SecretHashes:
             if key := get_key():
                 self._redactor.add_hashes(HashMatcher(key, snapshot.secrets))
                 self._lengths_without_key = set()
+        if snapshot:
+            self._mark_known(snapshot)
         self._load_relatives()
+
+    def _mark_known(self, snapshot: StackSnapshot) -> None:
+        """Note the resources whose hidden values a scan has read since the stack's last deploy."""
+        state = self._scanner.state
+        for name, resource in snapshot.resources.items():
+            if (
+                resource.unresolved
+                and resource.deployment
+                and resource.deployment.state_etag == state.origin.etag
+            ):
+                mark_as_known(state.ref, name, self._redactor)
 
     def _load_relatives(self) -> None:
         state = self._scanner.state
@@ -98,9 +111,7 @@ class SecretHashes:
         lengths = set(self._lengths_without_key)
         if self._has_unread_hashes:
             lengths.add(MIN_SECRET_LENGTH)  # Assume the shortest secret, which any longer text can contain.
-        for result in results:
-            for text in _iter_possible_secrets(result, lengths):
-                self._redactor.add_no_echo(text)
+        mask_possible_secrets(results, lengths, self._redactor)
 
     def update(
         self,
@@ -133,22 +144,6 @@ class SecretHashes:
         if not key:
             return []
         return sorted(hash_secret(key, secret) for secret in secrets)
-
-
-def _iter_possible_secrets(result: ResourceScanResult, secret_lengths: set[int]) -> Iterator[str]:
-    """Yield the texts of a resource's differences that are not in its baseline and could hold a secret."""
-    declared = set(iter_strings(result.record.baseline))
-    for item in result.differences:
-        path_keys = [key for key in item.path[1:] if isinstance(key, str)]
-        texts = {*path_keys, *iter_strings([item.expected, item.live])} - declared
-        yield from (text for text in texts if _could_hold_secret(text, path_keys, secret_lengths))
-
-
-def _could_hold_secret(text: str, path_keys: Sequence[str], secret_lengths: set[int]) -> bool:
-    if any(text in key for key in path_keys):
-        # A path identifies its finding, so it is masked only for a text of exactly a secret's length.
-        return len(text) in secret_lengths
-    return len(text) >= min(secret_lengths)
 
 
 def decrypt_key(clients: Clients, stack: StackId, encrypted_key: str, **params: Any) -> bytes:

@@ -166,7 +166,7 @@ class UndeclaredComparison:
         """Return the stored values and those that became available, but none that `result` reports."""
         values = self._stored
         if self._expected != self._stored:
-            values = self._encoder.encode(self._expected)
+            values = self._encoder.encode_again(self._expected, self._stored)
 
         for item in self._result.differences:
             # A child or another stack's element is never compared with the snapshot.
