@@ -100,7 +100,9 @@ class ValueEncoder:
         if is_keyed(stored) and self.may_match(stored, value):
             return stored
         if all(isinstance(item, Mapping) for item in (encoded, value, stored)):
-            return {name: self._keep_keyed(item, value[name], stored.get(name)) for name, item in encoded.items()}
+            return {
+                name: self._keep_keyed(item, value[name], stored.get(name)) for name, item in encoded.items()
+            }
         if all(isinstance(item, list) for item in (encoded, value, stored)) and len(value) == len(stored):
             return list(map(self._keep_keyed, encoded, value, stored))
         return encoded
