@@ -28,6 +28,7 @@ from tests.support.leaks.decoding import list_decodings
 from tests.support.moto_gaps import reject_unimplemented_reads
 from tests.support.paths import ROOT
 from tests.support.run_order import get_position
+from tests.support.scan.permissions import ScanRequests
 
 install_botocore_caches()
 
@@ -81,6 +82,17 @@ def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
         monkeypatch.setattr(botocore.endpoint, "time", clock)
         monkeypatch.setattr(quotas, "time", clock)
         monkeypatch.setattr(scheduler, "time", clock)
+
+
+@pytest.fixture(autouse=True)
+def check_scan_requests(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Fail a test whose scan sends a read that `driftwarden permissions` does not name for its stack."""
+    if any(request.path.is_relative_to(folder) for folder in REAL_ENDPOINTS):
+        yield
+        return
+    requests = ScanRequests(monkeypatch)
+    yield
+    assert requests.list_denied() == [], "Declare the call in the type's `extra_read_calls`"
 
 
 @pytest.fixture(autouse=True)

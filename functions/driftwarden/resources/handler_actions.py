@@ -44,6 +44,7 @@ HANDLER_ACTIONS: Final[dict[str, tuple[str, ...]]] = {
     "AWS::EC2::NetworkInterface": ("ec2:ModifyNetworkInterfaceAttribute",),
     "AWS::EC2::VPCEndpoint": ("ec2:ModifyVpcEndpoint",),
     "AWS::EC2::Volume": ("ec2:ModifyVolume", "ec2:ModifyVolumeAttribute"),
+    "AWS::EFS::MountTarget": ("ec2:ModifyNetworkInterfaceAttribute",),
     "AWS::ElastiCache::ReplicationGroup": ("elasticache:ModifyReplicationGroup",),
     "AWS::ElasticLoadBalancing::LoadBalancer": (f"{_BALANCING}ConfigureHealthCheck",),
     "AWS::ElasticLoadBalancingV2::ListenerRule": (

@@ -63,7 +63,7 @@ class ResourceType:
 
     Reading:
         calls: The main call, then the secondary calls in order.
-        extra_read_calls: Calls that reader functions make directly (operation, service and action only).
+        extra_read_calls: Calls that a reader function or a scan makes directly, without their parameters.
         batches: Requests that read many resources of this type.
         custom_reader: Reads all properties, for types that `calls` cannot describe.
         pending: Where the service reports the changes that it has not applied yet.

@@ -44,33 +44,39 @@ def run_permissions(options: PermissionsOptions) -> int:
     ref = search.select_one(options.stack)
     session = search.open_session(ref.source)
     states = [session.store.load(stack) for stack in (ref, *session.store.list_nested(ref))]
-    records = [record for state in states for record in state.records.values()]
+    policy, notes = describe_permissions(states, revert=options.revert)
+    session.out.print_json(policy)
+    for note in notes:
+        session.out.warn(note)
+    return SUCCESS
 
+
+def describe_permissions(states: Sequence[StackState], *, revert: bool) -> tuple[dict[str, Any], list[str]]:
+    """Return the IAM policy for a stack and its nested stacks, and notes on what it leaves out."""
+    records = [record for state in states for record in state.records.values()]
+    source = states[0].ref.source
     stack_reads = set()
-    if ref.source is SourceKind.CLOUDFORMATION:
+    if source is SourceKind.CLOUDFORMATION:
         stack_reads = {*STACK_READ_ACTIONS, *STACK_LIST_ACTIONS}
     writes = set()
-    if options.revert:
+    if revert:
         writes = _list_revert_actions(records)
     policy = _build_policy(
         ReadWatchedResources=_list_scan_actions(records),
         ReadStacks=stack_reads,
         RevertWatchedResources=writes,
     )
-    session.out.print_json(policy)
 
     notes = [
-        *_describe_unknown_handlers(records, revert=options.revert),
+        *_describe_unknown_handlers(records, revert=revert),
         *_describe_secrets(states),
         *_describe_assets(records),
         *_describe_skipped_resources(states),
-        *_describe_other_reads(records, ref.source),
+        *_describe_other_reads(records, source),
     ]
-    if options.revert:
-        notes += _describe_other_writes(records, ref.source, writes)
-    for note in notes:
-        session.out.warn(note)
-    return SUCCESS
+    if revert:
+        notes += _describe_other_writes(records, source, writes)
+    return policy, notes
 
 
 def _list_readable_types(records: Sequence[ResourceState]) -> set[str]:
@@ -167,6 +173,14 @@ def _describe_other_reads(records: Sequence[ResourceState], source: SourceKind) 
             "if there is a control bucket or a state bucket, add s3:ListBucket and s3:GetObject on it, "
             "and kms:Decrypt on its key"
         )
+    yield (
+        "optional: to use the last valid version of an invalid rule file, add s3:ListBucketVersions and "
+        "s3:GetObjectVersion on that bucket"
+    )
+    yield (
+        "optional: if another stack attaches something to this one with Fn::GetAtt, a scan reads that "
+        "attribute too: add the policy of that stack"
+    )
 
 
 def _describe_other_writes(

@@ -119,6 +119,9 @@ def _build_list_batch(kind: str, *joined: str) -> BatchRead:
     )
 
 
+_ATTACHED_POLICY_CALLS = (Call("GetPolicy"), Call("GetPolicyVersion"))
+"""A scan checks the document of a managed policy that another stack attaches."""
+
 _ROLE: Final = {"RoleName": "{id}"}
 _USER: Final = {"UserName": "{id}"}
 _GROUP: Final = {"GroupName": "{id}"}
@@ -263,7 +266,7 @@ ROLE = ResourceType(
         build_list_call("ListRolePolicies", _ROLE, "PolicyNames", "inline"),
         build_list_call("ListRoleTags", _ROLE, "Tags", "tags", cached_path="main.Tags"),
     ),
-    extra_read_calls=(Call("GetRolePolicy"),),
+    extra_read_calls=(Call("GetRolePolicy"), *_ATTACHED_POLICY_CALLS),
     batches=(
         _build_details_batch("Role", ListRoleTags=lambda item, _: {"Tags": item["Tags"]}),
         _build_list_batch("Role", "PermissionsBoundary", "Tags"),
@@ -359,7 +362,7 @@ USER = ParentType(
             when=stack_expects("LoginProfile"),
         ),
     ),
-    extra_read_calls=(Call("GetUserPolicy"),),
+    extra_read_calls=(Call("GetUserPolicy"), *_ATTACHED_POLICY_CALLS),
     batches=(
         _build_details_batch(
             "User",
@@ -417,7 +420,7 @@ GROUP = ParentType(
         build_list_call("ListAttachedGroupPolicies", _GROUP, "AttachedPolicies", "attached", paginate=False),
         build_list_call("ListGroupPolicies", _GROUP, "PolicyNames", "inline"),
     ),
-    extra_read_calls=(Call("GetGroupPolicy"),),
+    extra_read_calls=(Call("GetGroupPolicy"), *_ATTACHED_POLICY_CALLS),
     children=GROUP_CHILDREN,
     batches=(_build_details_batch("Group"), _build_list_batch("Group")),
     creation_marker="GroupId",

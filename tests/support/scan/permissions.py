@@ -1,0 +1,87 @@
+"""Check the requests that scans really send against the output of `driftwarden permissions`.
+
+The policy is built from the calls that resource types declare. Only the requests show a call that no type
+declares.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Sequence
+from functools import wraps
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import StackState
+from driftwarden.resources.registry import find_parent_type, get_declaration
+from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.scan import stack
+from driftwarden.scan.read.access import ReadAccess
+
+_SCAN_STEPS = ("scan_resources", "_finish_comparison", "_build_reports")
+"""The functions that send a scan's reads. The first argument of each is the scanners."""
+
+
+def list_named_actions(policy: dict[str, Any], notes: Iterable[str]) -> set[str]:
+    """Return the actions that a policy allows or its notes name, and the one that needs no permission."""
+    allowed = {action for statement in policy["Statement"] for action in statement["Action"]}
+    return allowed | {*re.findall(r"[a-z0-9-]+:[A-Z]\w+", " ".join(notes)), "sts:GetCallerIdentity"}
+
+
+class ScanRequests:
+    """The reads of resources during one test's scans, by stack. It leaves out those of a revert."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self._scans: list[tuple[StackState, set[tuple[str, str]]]] = []
+        self._running: dict[int, set[tuple[str, str]]] = {}
+        wait_for_quota = ReadAccess.wait_for_quota
+
+        def record(access: ReadAccess, service: str, operation: str, region: str) -> None:
+            self._running.get(id(access), set()).add((service, operation))
+            wait_for_quota(access, service, operation, region)
+
+        monkeypatch.setattr(ReadAccess, "wait_for_quota", record)
+        for name in _SCAN_STEPS:
+            monkeypatch.setattr(stack, name, self._record_step(getattr(stack, name)))
+
+    def _record_step(self, step: Callable[..., Any]) -> Callable[..., Any]:
+        @wraps(step)
+        def run(scanners: Sequence[Any], *args: Any, **kwargs: Any) -> Any:
+            # A preview runs one step inside another.
+            new = [scanner for scanner in scanners if id(scanner.access) not in self._running]
+            for scanner in new:
+                self._running[id(scanner.access)] = set()
+            try:
+                return step(scanners, *args, **kwargs)
+            finally:
+                for scanner in new:
+                    if requests := self._running.pop(id(scanner.access), None):
+                        self._scans.append((scanner.state, requests))
+
+        return run
+
+    def list_denied(self) -> list[str]:
+        """Describe each request that the permissions of its stack do not cover."""
+        # Imported lazily, because most tests scan nothing.
+        from driftwarden.cli.commands.permissions.run import describe_permissions
+
+        denied = set()
+        for state, requests in self._scans:
+            named = list_named_actions(*describe_permissions([state], revert=False))
+            for service, operation in requests:
+                if named.isdisjoint(_list_possible_actions(state, service, operation)):
+                    denied.add(f"{service}:{operation} in a scan of {state.ref.name}")
+        return sorted(denied)
+
+
+def _list_possible_actions(state: StackState, service: str, operation: str) -> set[str]:
+    """Return the operation's usual action, and those that the stack's types give it, such as `s3express:`."""
+    actions = {get_iam_action(service, operation)}
+    for name in {record.resource_type for record in state.records.values()}:
+        specs = [get_declaration(name)]
+        if parent := find_parent_type(name):
+            specs.append(parent.child_spec)
+        calls = (call for spec in specs if spec for call in (*spec.calls, *spec.extra_read_calls))
+        actions.update(call.action for call in calls if call.operation == operation)
+    return actions
