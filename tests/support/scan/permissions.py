@@ -15,7 +15,9 @@ import pytest
 
 from driftwarden.core.model import StackState
 from driftwarden.resources.registry import find_parent_type, get_declaration
+from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.reads import Call
 from driftwarden.scan import stack
 from driftwarden.scan.read.access import ReadAccess
 
@@ -80,8 +82,11 @@ def _list_possible_actions(state: StackState, service: str, operation: str) -> s
     actions = {get_iam_action(service, operation)}
     for name in {record.resource_type for record in state.records.values()}:
         specs = [get_declaration(name)]
+        if specs[0]:
+            specs += (specs[0].supplement, specs[0].pending_reader)
         if parent := find_parent_type(name):
             specs.append(parent.child_spec)
-        calls = (call for spec in specs if spec for call in (*spec.calls, *spec.extra_read_calls))
-        actions.update(call.action for call in calls if call.operation == operation)
+        for spec in filter(None, specs):
+            calls: list[Call | BatchRead] = [*spec.calls, *spec.extra_read_calls, *spec.batches]
+            actions.update(call.action for call in calls if call.operation == operation)
     return actions

@@ -19,7 +19,8 @@ def test_writes_are_separate_statement(run: CliRunner) -> None:
     reads = _parse_statements(run("permissions", "Shop"))
     both = _parse_statements(run("permissions", "Shop", "--revert"))
     assert both["ReadWatchedResources"] == reads["ReadWatchedResources"]
-    assert both["RevertWatchedResources"] == ["sqs:SetQueueAttributes", "sqs:TagQueue", "sqs:UntagQueue"]
+    added = sorted({*both["RevertWatchedResources"]} - {*reads["ReadWatchedResources"]})
+    assert added == ["sqs:SetQueueAttributes", "sqs:TagQueue", "sqs:UntagQueue"]
     assert "RevertWatchedResources" not in reads
 
 

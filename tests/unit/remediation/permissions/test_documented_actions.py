@@ -181,8 +181,10 @@ def iter_type_requests(declared: ResourceType) -> Iterator[Request]:
     if parent := find_parent_type(name):
         specs.append(parent.child_spec)
     for spec in filter(None, specs):
-        for call in (*spec.calls, *spec.extra_read_calls, *spec.batches):
+        for call in (*spec.calls, *spec.extra_read_calls):
             yield Request(call.service or spec.service, call.operation, reads)
+        for batch in spec.batches:
+            yield Request(batch.service or spec.service, batch.operation, reads)
         for call in spec.update_read_calls:
             yield Request(call.service or spec.service, call.operation, reads | writes)
         for write in (request for item in spec.all_writes for request in list_write_operations(item)):
