@@ -413,6 +413,27 @@ def test_scanner_updates_only_the_record_of_its_ignore_file(
 
 
 @pytest.mark.parametrize(
+    ("role", "own"),
+    [("ScanConfigured", "us-gov-east-1.json"), ("ScanMember", "role%2Fdriftwarden-reader.json")],
+)
+def test_listed_scanner_updates_only_the_record_that_it_shares(assembly: Path, role: str, own: str) -> None:
+    names = ("us-gov-east-1.json", "role%2Fdriftwarden-reader.json", f"{REGION}.json")
+    requests = [
+        Request(action, arn(f"s3:own-resource/accounts/{ACCOUNT}/{name}"))
+        for name in names
+        for action in ("s3:GetObject", "s3:PutObject")
+    ]
+    decisions = SimulatedRole(assembly, role).decide(*requests)
+    assert [decision == ALLOWED for decision in decisions] == [r.resource.endswith(own) for r in requests]
+
+
+def test_digest_reads_the_problems_of_fleets_and_stacks(assembly: Path) -> None:
+    keys = ("fleets/all/alerts.json", f"findings/{ACCOUNT}/{REGION}/Default.json")
+    requests = (Request("s3:GetObject", arn(f"s3:own-resource/{key}")) for key in keys)
+    assert SimulatedRole(assembly, "DigestSenderRole").list_denied(requests) == []
+
+
+@pytest.mark.parametrize(
     "role", ["ScanDefault", "ScannerRole", "CoordinatorRole", "GatePlanner", "GateExecutor"]
 )
 def test_role_reads_the_last_valid_rule_file(assembly: Path, role: str) -> None:
@@ -457,6 +478,7 @@ def test_viewers_only_read_and_responders_reach_no_state_resource_or_gate_functi
     function = arn("lambda:function:Driftwarden-staging-Name")
     viewing = [
         Request("s3:GetObject", f"{reports}/findings/{ACCOUNT}/{REGION}/Shop.json"),
+        Request("s3:GetObject", f"{reports}/accounts/{ACCOUNT}/{REGION}.json"),
         Request("s3:GetObject", f"{CONTROL_BUCKET_ARN}/ignore.toml"),
     ]
     responding = [

@@ -6,7 +6,6 @@ import json
 
 import pytest
 
-from driftwarden.core.errors import PublishError
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.shops import PUBLIC, RULE, Shops, fleet, new_fleet, reject_topic
 
@@ -45,29 +44,6 @@ def test_edit_that_was_undone_during_an_outage_is_one_message(fleet: Shops) -> N
     alerts = fleet.run(is_scheduled=True) + fleet.run()
     assert list_titles(alerts) == ["CRITICAL [ended]"]
     assert {alert["topic"] for alert in alerts} == {"chat"}
-
-
-def lose_watch(fleet: Shops) -> None:
-    """Cause a problem that has a daily reminder. Its page is sent by the second run."""
-    fleet.connect_topics()
-    fleet.account.api.errors |= dict.fromkeys(("DescribeStacks", "ListStacks"), "AccessDenied")
-    fleet.run()
-    fleet.run()
-
-
-def test_failed_email_does_not_repeat_the_reminder_in_chat(fleet: Shops) -> None:
-    lose_watch(fleet)
-    with reject_topic(fleet, "alerts"), pytest.raises(PublishError):
-        fleet.run(25)
-    assert [alert["topic"] for alert in fleet.run()] == ["chat", "alerts"]
-
-
-def test_missed_reminder_is_retried_and_the_next_is_on_time(fleet: Shops) -> None:
-    lose_watch(fleet)
-    with reject_topic(fleet, "chat"):
-        fleet.run(25)
-    for hours, topics in ((3, ["chat"]), (1, []), (20, ["chat", "alerts"])):
-        assert [alert["topic"] for alert in fleet.run(hours) if "[reminder]" in str(alert)] == topics
 
 
 @pytest.mark.parametrize(("hours", "titles"), [(1, ["CRITICAL [notice]"]), (25, [])])

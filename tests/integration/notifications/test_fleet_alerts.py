@@ -401,7 +401,7 @@ class TestInventory:
 
     @pytest.mark.usefixtures("inventory")
     def test_findings_are_not_alerted_again_until_their_value_changes(self, new_fleet: Shops) -> None:
-        assert new_fleet.count_reminders(8) == []
+        assert new_fleet.run(8 * 24, is_scheduled=True) == []
         new_fleet.subscribe("Shop0", destination=STRANGER)
         assert summarize(new_fleet.run()) == [("drift", "critical", 1)]
         (digest,) = run_digest(new_fleet.account)

@@ -52,7 +52,7 @@ def tolerate_failed_scans(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None
 
 
 class TestLostWatch:
-    def test_is_high_pages_in_its_second_run_is_reminded_daily_and_is_cleared(self, fleet: Shops) -> None:
+    def test_is_high_pages_in_its_second_run_is_in_each_digest_and_is_cleared(self, fleet: Shops) -> None:
         fleet.connect_topics()
         deny_listing(fleet)
         chat, alert = fleet.run()
@@ -64,12 +64,11 @@ class TestLostWatch:
         assert all(text in alert["text"] for text in ("AccessDenied", "no longer scanned: 6", "doctor"))
         assert [list_topics(fleet.run()) for _ in range(2)] == [["urgent"], []]
         for _ in range(2):
-            (reminder,) = select(alerts := fleet.run(24.1))
-            assert (reminder["severity"], "AccessDenied" in reminder["text"], len(alerts)) == (
-                "high",
-                True,
-                2,
-            )
+            assert fleet.run(24.1) == []
+            (digest,) = run_digest(fleet.account)
+            assert digest["subject"] == "HIGH [digest] Driftwarden: watched stacks can no longer be listed"
+            assert "AccessDenied" in digest["text"]
+            fleet.receive_alerts()
         fleet.account.api.errors.clear()
         alerts = fleet.run()
         assert (list_topics(alerts), fleet.run(200)) == (TOPICS_OF_END, [])
@@ -83,15 +82,20 @@ class TestLostWatch:
         fleet.account.api.errors.clear()
         assert list_topics(alerts + fleet.run()) == ["chat", "alerts"] * 2
 
-    def test_region_that_was_never_readable_is_reminded_weekly_and_never_pages(
+    def test_region_that_was_never_readable_is_in_the_weekly_digest_and_never_pages(
         self, new_fleet: Shops
     ) -> None:
         new_fleet.connect_topics()
         deny_listing(new_fleet)
-        alerts = [
-            (day, alert) for day in range(9) for alert in new_fleet.run(24.01) if alert["topic"] != "chat"
+        alerts = []
+        for day in range(9):
+            messages = new_fleet.run(24.01) + run_digest(new_fleet.account)
+            alerts += [(day, alert) for alert in messages if alert["topic"] != "chat"]
+            new_fleet.receive_alerts()
+        assert [(day, alert["kind"], alert["severity"], alert["exitStatus"]) for day, alert in alerts] == [
+            (0, "fleet", "medium", 2),
+            (6, "digest", "medium", 2),
         ]
-        assert [(day, alert["severity"]) for day, alert in alerts] == [(0, "medium"), (7, "medium")]
 
     def test_failed_scans_page_in_their_second_run_and_when_they_end(
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
@@ -116,7 +120,7 @@ class TestLostWatch:
         alerts = fleet.send_event("Shop0", "Queue") + fleet.run()
         assert (select(alerts, "urgent"), list_topics(fleet.run())) == ([], ["urgent"])
 
-    def test_stack_without_a_readable_resource_pages_and_is_reminded_daily(self, fleet: Shops) -> None:
+    def test_stack_without_a_readable_resource_pages_and_is_in_the_digest(self, fleet: Shops) -> None:
         fleet.connect_topics()
         read = fleet.account._read
 
@@ -128,10 +132,12 @@ class TestLostWatch:
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(fleet.account, "_read", deny)
             first, second = fleet.run(), fleet.run(is_scheduled=True)
-            (reminder,) = select(fleet.run(24.1))
+            assert fleet.run(24.1) == []
+            (digest,) = run_digest(fleet.account)
+            fleet.receive_alerts()
         assert (summarize(select(first)), select(first, "urgent")) == ([("incomplete", "high", 6)], [])
         assert (list_topics(second), "AccessDenied" in second[0]["text"]) == (ALL_TOPICS, True)
-        assert reminder["subject"].startswith("HIGH [reminder] all: no resource can be read in 6 stacks")
+        assert digest["subject"] == "HIGH [digest] Driftwarden: no resource can be read (6 stacks)"
         (end,) = select(fleet.run(), "urgent")
         assert end["subject"] == f"OK: {second[0]['AlarmName']}"
 

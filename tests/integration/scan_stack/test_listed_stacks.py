@@ -189,6 +189,52 @@ class TestOutage:
         stacks.fail()
         assert (list_kinds(stacks.scan()), stacks.account.pager.counts) == (["resolved resolved"], (1, 0))
 
+    def test_sender_also_sends_what_another_scanner_stored_meanwhile(
+        self, stacks: ListedStacks, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        publish = stacks.account._publish
+
+        def scan_again_and_publish(request: dict[str, Any]) -> None:
+            monkeypatch.setattr(stacks.account, "_publish", publish)
+            assert stacks.scan("Search", hours=0) + stacks.scan("Search", hours=0) == []
+            publish(request)
+
+        monkeypatch.setattr(stacks.account, "_publish", scan_again_and_publish)
+        monkeypatch.setattr("driftwarden.notifications.claims.CLAIM_TIMEOUT", timedelta(hours=1))
+        stacks.fail(*NAMES)
+        assert (list_kinds(stacks.scan("Shop")), stacks.account.pager.counts) == (["account new"], (1, 1))
+
+    def test_unavailable_state_bucket_is_shared(
+        self, stacks: ListedStacks, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        call_s3 = stacks.account._call_s3
+
+        def fail_state_bucket(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+            if request["Bucket"] == "state":
+                raise UNAVAILABLE
+            return call_s3(operation, request)
+
+        monkeypatch.setattr(stacks.account, "_call_s3", fail_state_bucket)
+        stacks.fail(*NAMES)
+        assert list_kinds(stacks.scan(source="cdkd")) == ["account new"]
+
+    def test_digest_puts_critical_news_first_and_a_medium_change_after_it(self, stacks: ListedStacks) -> None:
+        stacks.fail("Shop")
+        for seconds in (45, 60):
+            stacks.set_timeout("Billing", seconds, "Tuner")
+            stacks.scan()
+        first = stacks.send_digest()
+        stacks.account.get("Billing", "Group")["SecurityGroupIngress"][0] |= {
+            "FromPort": 22,
+            "CidrIp": "0.0.0.0/0",
+        }
+        stacks.scan(hours=24)
+        second = stacks.send_digest()
+        assert first
+        assert second
+        assert first["subject"] == "HIGH [digest] Driftwarden: the scan failed (Shop)"
+        assert (second["severity"], len(second["problems"])) == ("critical", 1)
+
     def test_every_scan_still_alerts_for_each_stack(self, stacks: ListedStacks) -> None:
         stacks.alert_on_every_scan()
         stacks.fail(*NAMES)

@@ -43,11 +43,6 @@ class Shops(MemoryFleet):
         prefix = f"arn:aws:sns:us-east-1:{ACCOUNT}:"
         self.fields["connections"] |= {"chatTopicArn": f"{prefix}chat", "urgentTopicArn": f"{prefix}urgent"}
 
-    def count_reminders(self, days: int) -> list[int]:
-        """Run twice a day, and return the day of each reminder."""
-        runs = ((number // 2, self.run(12.01, is_scheduled=True)) for number in range(1, 2 * days + 1))
-        return [day for day, alerts in runs for alert in alerts if alert["grouping"] == "reminder"]
-
 
 @pytest.fixture
 def new_fleet(monkeypatch: pytest.MonkeyPatch) -> Shops:
