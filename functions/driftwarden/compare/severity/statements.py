@@ -35,7 +35,7 @@ def index_statements(value: Any) -> dict[str, Statement]:
     Statements with the same effect have the same key, whatever their `Sid` and the order of their lists.
     """
     indexed = {}
-    for statement in find_statements(value):
+    for statement in filter(_is_statement, find_statements(value)):
         for part in _split_principals(statement):
             (canonical,) = extract_statements({name: item for name, item in part.items() if name != "Sid"})
             indexed[repr(_sort(to_json_value(canonical)))] = part
@@ -46,8 +46,10 @@ def remove_statements(value: Any) -> Any:
     """Return what a value has besides its statements, such as a policy's name and version."""
     value = try_parse_json(value)
     if isinstance(value, Mapping):
-        if "Effect" in value:
+        if _is_statement(value):
             return []
+        if "Effect" in value:
+            return value
         return {key: remove_statements(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
         return [item for item in map(remove_statements, value) if item != []]
@@ -82,6 +84,11 @@ def _rate(
     return escalate_foreign_account(
         Difference(path=finding.path, expected=before, live=after), worst, trusted
     )
+
+
+def _is_statement(value: Statement) -> bool:
+    """Other values have an `Effect` too, such as the taints of an EKS node group."""
+    return "Effect" in value and ("Action" in value or "NotAction" in value)
 
 
 def _split_principals(statement: Statement) -> Iterator[Statement]:

@@ -20,7 +20,7 @@ from driftwarden.findings.model.value_hashes import hash_shown_value
 _MAX_GRANTS: Final = 100
 
 
-def _omit_grants(_finding: Finding) -> None:
+def _omit_grants(_finding: Finding) -> Grants | None:
     return None
 
 
