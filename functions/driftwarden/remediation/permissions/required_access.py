@@ -105,8 +105,8 @@ def list_possible_access(update: UpdateContext) -> dict[str, Access]:
 
 
 def _iter_dependent_actions(update: UpdateContext) -> Iterator[DependentActions]:
-    written = [name for name in update.drifted if not uses_cloud_control(update.record, name)]
-    return iter_dependent_actions(update.record.resource_type, update.desired, update.live, written)
+    """They apply to Cloud Control too, because its handlers send the same requests as the caller."""
+    return iter_dependent_actions(update.record.resource_type, update.desired, update.live, update.drifted)
 
 
 def _find_indirect_roles(update: UpdateContext, name: str) -> set[str] | None:

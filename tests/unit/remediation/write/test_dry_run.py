@@ -203,12 +203,12 @@ EDGE = [
 ]
 
 
-@pytest.mark.parametrize("is_default", [True, False])
+@pytest.mark.parametrize(("is_default", "provisioned_by"), [(True, "sdk"), (False, "sdk"), (True, "cc-api")])
 @pytest.mark.parametrize(
     ("desired", "live", "is_refused"), [(EDGE, [], True), (EDGE, EDGE, False), ([], EDGE, False)]
 )
 def test_edge_function_is_refused_because_no_setting_allows_it(
-    is_default: bool, desired: list[Any], live: list[Any], is_refused: bool
+    is_default: bool, provisioned_by: str, desired: list[Any], live: list[Any], is_refused: bool
 ) -> None:
     def build_config(associations: list[Any]) -> dict[str, Any]:
         behavior = {"LambdaFunctionAssociations": associations}
@@ -216,7 +216,7 @@ def test_edge_function_is_refused_because_no_setting_allows_it(
             return {"DistributionConfig": {"DefaultCacheBehavior": behavior}}
         return {"DistributionConfig": {"CacheBehaviors": [behavior]}}
 
-    record = make_record("CloudFront::Distribution", {})
+    record = make_record("CloudFront::Distribution", {}, provisioned_by=provisioned_by)
     update = UpdateContext(
         create_read_context(record, make_scanner(record, (), "report").access, {}),
         sender=DryRunSender(),
