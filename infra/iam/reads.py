@@ -37,7 +37,7 @@ from driftwarden.secrets.resolve.fetch import (
 from ..config.grants import ReadGrants
 from ..config.models import WatchedStack
 from .customer_data import DENIED_ACTIONS
-from .nag import suppress_wildcard_arns
+from .nag import suppress_all_resources, suppress_wildcard_arns
 from .regions import build_region_condition, get_global_regions
 from .statements import append_statement, create_managed_policies
 
@@ -118,7 +118,10 @@ def create_shared_read_policies(scope: Construct, stacks: Iterable[WatchedStack]
     regions = {watched.region for watched in stacks if uses_default_read_policy(watched)}
     if not regions:
         return []
-    return create_default_read_policies(scope, regions)
+    policies = create_default_read_policies(scope, regions)
+    policies = append_statement(scope, policies, _allow_replica_reads(MULTI_REGION_TYPES))
+    suppress_all_resources(policies[-1], READ_JUSTIFICATIONS)
+    return policies
 
 
 def abbreviate_actions(actions: Iterable[str]) -> set[str]:
@@ -167,9 +170,14 @@ def build_resource_read_statements(watched: WatchedStack) -> Iterator[iam.Policy
     if not uses_default_read_policy(watched):
         actions = _list_required_actions(types) | {*list_batch_actions(types)}
         yield _allow_reads("ReadResources", actions, [watched.region])
-    if replica_actions := list_read_actions(MULTI_REGION_TYPES.intersection(types)):
-        yield _allow_reads("ReadReplicas", replica_actions)
+        if replicated := MULTI_REGION_TYPES.intersection(types):
+            yield _allow_replica_reads(replicated)
     yield from allow_configured_reads([watched], [watched.region])
+
+
+def _allow_replica_reads(types: Iterable[str]) -> iam.PolicyStatement:
+    """A replica can be in any region, so the statement has no region condition."""
+    return _allow_reads("ReadReplicas", list_read_actions(types))
 
 
 def _allow_directory_bucket_reads() -> iam.PolicyStatement:
