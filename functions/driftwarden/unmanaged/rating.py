@@ -84,7 +84,7 @@ def select_differences(
         for item in _list_differences(resource, result, rater):
             severity = item.severity
             if resource.may_be_in_stack:
-                severity = rater.rate(result, item)
+                severity = rater.rate_finding(result, item)
                 severity = replace(severity, reason=f"{severity.reason}; {_DOUBT}")
             expectation = Expectation(acceptance_scope=hash_scope(record, result.mask_path(item)))
             evidence = Evidence(expectation=expectation, observation=Observation())
