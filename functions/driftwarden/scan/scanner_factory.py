@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import UTC, datetime
-from fnmatch import fnmatchcase
 
 from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
-from driftwarden.core.model import SeverityLevel, StackState
-from driftwarden.core.rules.ignore_rules import FileRule, SeverityRule, TrustedAccount
+from driftwarden.core.model import StackState
+from driftwarden.core.rules.ignore_rules import TrustedAccount
+from driftwarden.scan.evaluate.critical_overrides import create_override_check
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.children import AccountListings
 from driftwarden.scan.read.code import AssetHashes
@@ -88,13 +87,5 @@ def create_resource_scanner(
         omits_costly_reads=settings.omits_costly_reads,
         list_members=settings.list_members,
         trusted_accounts=[rule.account for rule in settings.ignore if isinstance(rule, TrustedAccount)],
-        critical_rules=_select_critical_rules(settings.ignore, state.ref.name),
+        has_critical_override=create_override_check(settings.ignore, state.ref.name),
     )
-
-
-def _select_critical_rules(rules: Sequence[FileRule], stack: str) -> list[SeverityRule]:
-    today = datetime.now(UTC).date()
-    overrides = [rule for rule in rules if isinstance(rule, SeverityRule) and not rule.has_expired(today)]
-    return [
-        rule for rule in overrides if rule.level is SeverityLevel.CRITICAL and fnmatchcase(stack, rule.stack)
-    ]

@@ -202,7 +202,7 @@ def test_no_output_has_a_secret_after_any_sequence(
     totals: Counter[str] = Counter()
     monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
     run_state_machine_as_test(
-        lambda: SecretMachine(monkeypatch, leaks, totals),
+        lambda: SecretMachine(monkeypatch, leaks, totals),  # type: ignore[arg-type]
         settings=settings(
             max_examples=int(os.environ.get("SECRET_EXAMPLES", "8")),
             stateful_step_count=12,

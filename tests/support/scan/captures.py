@@ -33,6 +33,7 @@ from driftwarden.findings.model.parts import Timeline, TrackedEvidence
 from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.remediation.accept import build_entry
 from driftwarden.scan.decisions import explain_result
+from driftwarden.scan.evaluate.critical_overrides import create_override_check
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.context import ReadContext
@@ -193,7 +194,7 @@ class WatchedResource(ScannerMemory):
             resolver=OfflineResolver(),
             records_decisions=why,
             trusted_accounts=self.trusted_accounts,
-            critical_rules=self.critical_rules,
+            has_critical_override=create_override_check(self.critical_rules, self._ref.name),
             policy=DriftPolicy(strict=True, undeclared="drift"),
             context=ComparisonContext(
                 region=self._ref.region,

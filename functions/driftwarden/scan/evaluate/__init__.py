@@ -5,10 +5,11 @@
 1. Rate each difference, and name the custom resources that may have made it (`custom_resources.py`,
    `mentions.py`).
 2. Apply acceptances, ignore rules and severity overrides (`rules.py`, `ignore_matching.py`,
-   `acceptance_matching.py`, `changed_parts.py`, `rule_log.py`).
+   `acceptance_matching.py`, `rule_candidate.py`, `changed_parts.py`, `rule_log.py`).
 3. Redact each difference into a finding, and give it an id (`finding_ids.py`).
 4. Add the resource's physical id and console link.
 
 Two modules are about the rule file itself. `rule_checks.py` finds what a rule can match, and
-`rule_changes.py` records each change of the file.
+`rule_changes.py` records each change of the file. `critical_overrides.py` tells earlier steps what it makes
+critical.
 """

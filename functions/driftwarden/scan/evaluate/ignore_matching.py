@@ -25,8 +25,8 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_scalars
 from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
+from driftwarden.scan.evaluate.rule_candidate import RuleCandidate
 from driftwarden.scan.evaluate.rule_log import RuleLog
-from driftwarden.scan.resource.rule_candidate import RuleCandidate
 from driftwarden.secrets import MASK
 
 

@@ -38,10 +38,10 @@ from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, RuleUsage,
 from driftwarden.findings.model.edits import Author
 from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher, may_have_lost_attachment
 from driftwarden.scan.evaluate.ignore_matching import IgnoreMatcher
+from driftwarden.scan.evaluate.rule_candidate import RuleCandidate
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem
 from driftwarden.scan.evaluate.rule_log import RuleLog
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.resource.rule_candidate import RuleCandidate
 
 _READ_CAUSES: Final = (
     NotComparedCause.READ_FAILED,

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import replace
 from functools import cache, cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.model import UNKNOWN, Severity, SeverityLevel
-from driftwarden.core.rules.ignore_rules import SeverityRule
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.resource.rule_candidate import RuleCandidate
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.output.findings import exposes_credential
 
@@ -75,7 +71,7 @@ class DifferenceRater:
         """Return whether the built-in severity or any `[[severity]]` entry makes a difference critical."""
         if self._is_built_in_critical(result, difference):
             return True
-        return self._matches_any(result, difference, self._scanner.critical_rules)
+        return self._is_overridden(result, difference, must_name_value=False)
 
     def is_critical_at_first_read(self, result: ResourceScanResult, difference: Difference) -> bool:
         """Return whether a value that AWS may have chosen, and that may never have changed, is critical.
@@ -87,23 +83,21 @@ class DifferenceRater:
         is_watched = result.watched is not None and difference.path[0] in result.watched.fields
         if is_watched and self._is_built_in_critical(result, difference):
             return True
-        rules = [rule for rule in self._scanner.critical_rules if rule.conditions]
-        return self._matches_any(result, difference, rules)
+        return self._is_overridden(result, difference, must_name_value=True)
 
     def _is_built_in_critical(self, result: ResourceScanResult, difference: Difference) -> bool:
         severity = self.rate(result, difference)
         return severity is _UNRATED or severity.level is SeverityLevel.CRITICAL
 
-    def _matches_any(
-        self, result: ResourceScanResult, difference: Difference, rules: Sequence[SeverityRule]
+    def _is_overridden(
+        self, result: ResourceScanResult, difference: Difference, *, must_name_value: bool
     ) -> bool:
-        if not rules:
+        check = self._scanner.has_critical_override
+        if check is None:
             return False
-        # As in a finding from the snapshot, a stored hash is shown as a mask.
-        printed = replace(difference, printed_path=result.mask_path(difference), revertible=False)
-        candidate = RuleCandidate(result, printed)
-        built_in = self.rate_finding(result, difference)
-        return any(candidate.is_overridden(rule, built_in) for rule in rules)
+        return check(
+            result, difference, self.rate_finding(result, difference), must_name_value=must_name_value
+        )
 
     @cached_property
     def classifier(self) -> StackClassifier:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import find_gaps, is_editable
@@ -27,13 +27,13 @@ from driftwarden.core.model import (
     Properties,
     ReadFailure,
     ResourceState,
+    Severity,
     StackState,
     StateOrigin,
     UnsupportedResource,
 )
 from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.core.property_paths import is_within, iter_strings, replace_value
-from driftwarden.core.rules.ignore_rules import SeverityRule
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.read.access import ReadAccess
@@ -70,6 +70,15 @@ from driftwarden.secrets.output.moved import mask_moved_secrets
 from driftwarden.secrets.resolve.required_reads import NOT_READ_YET
 
 
+class OverrideCheck(Protocol):
+    """Returns whether a `[[severity]]` entry makes a difference critical. The comparison never calls it."""
+
+    def __call__(
+        self, result: ResourceScanResult, difference: Difference, built_in: Severity, *, must_name_value: bool
+    ) -> bool:
+        """With `must_name_value`, only the entries that have a condition on the value count."""
+
+
 class LiveSecrets(NamedTuple):
     """The values at a read's secret paths, and the paths that only its `secret_versions` mark as secret."""
 
@@ -91,7 +100,7 @@ class ResourceScanner:
     one scan share `account_listings` and `asset_hashes`.
     `accepted_captures` is the result of `find_accepted_captures` if the scan follows cdkd.
     `unabridged` has the logical ids whose children are all read, whatever that costs.
-    `critical_rules` are the stack's unexpired severity overrides whose level is critical.
+    `has_critical_override` is None if no `[[severity]]` entry can make a value of the stack critical.
     """
 
     state: StackState
@@ -107,7 +116,7 @@ class ResourceScanner:
     unabridged: Collection[str] = ()
     list_members: Callable[[str], Collection[str]] = lambda _: ()
     trusted_accounts: Collection[str] = ()
-    critical_rules: Sequence[SeverityRule] = ()
+    has_critical_override: OverrideCheck | None = None
     account_listings: AccountListings = field(default_factory=AccountListings)
     asset_hashes: AssetHashes = field(default_factory=AssetHashes)
     definitions: dict[str, str] = field(default_factory=dict, repr=False)
