@@ -27,7 +27,7 @@ from driftwarden.resources.registry import find_parent_type, get_declaration, li
 from driftwarden.resources.schema import get_schema
 
 _PAIR_FIELDS = ("Value", "value", "TagValue", "PropagateAtLaunch")
-_SCAN_MODULES_WITH_SEVERITIES = ("driftwarden.scan.evaluate.evaluation", "driftwarden.scan.resource.rotation")
+_SCAN_MODULES_WITH_SEVERITIES = ("driftwarden.scan.resource.rating", "driftwarden.scan.resource.rotation")
 _ADDED_CHILD_RULE = "ADD-CHILD"
 """Its level depends on the kind of child."""
 
@@ -119,7 +119,8 @@ def list_coded_severities() -> list[Severity]:
     tables = [value for value in values if isinstance(value, dict)]
     for table in tables:
         values.extend(table.values())
-    return list(dict.fromkeys(value for value in values if isinstance(value, Severity)))
+    severities = [value for value in values if isinstance(value, Severity) and value.rule]
+    return list(dict.fromkeys(severities))
 
 
 def _find_element_problem(type_name: str, path: Path) -> str:

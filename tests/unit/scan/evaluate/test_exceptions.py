@@ -291,7 +291,7 @@ def test_severity_rule_with_an_unknown_id_gets_a_warning() -> None:
 
 def test_every_built_in_rule_id_is_known() -> None:
     package = Path(driftwarden.__file__).parent
-    files = (*package.glob("compare/severity/*.py"), *package.glob("scan/*.py"))
+    files = (*package.glob("compare/severity/*.py"), *package.glob("scan/**/*.py"))
     source = "".join(file.read_text(encoding="utf-8") for file in files)
     assert set(re.findall(r'"([A-Z]+-[A-Z0-9-]+|G\d)"', source)) <= list_rule_ids()
 
