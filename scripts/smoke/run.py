@@ -21,6 +21,9 @@ from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.gate.client import PlanRecord
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.latest import load_latest_report
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.sources import open_source
+from driftwarden.scan.stack import scan_stacks
 from scripts.demo.walkthrough import Inbox, ProgressPrinter
 from scripts.install.installer import EMAIL_PARAMETER, plan_install
 from scripts.install.package import Package, build_package
@@ -30,7 +33,7 @@ from scripts.smoke import samples
 from scripts.smoke.checks import deployment as deployment_checks
 from scripts.smoke.checks import events, messages, reverts, workflows
 from scripts.smoke.names import RunNames
-from scripts.smoke.recording import record_scan, scan_stack
+from scripts.smoke.recording import record_scan
 from scripts.smoke.report import list_logged_errors
 from scripts.smoke.restrictions import restrict_template
 from scripts.smoke.results import Result, Verdict
@@ -194,8 +197,10 @@ class SmokeRun:
 
     def _check_same_scan(self) -> Result:
         self._find_edits()
-        report = self._scan(self.names.sample)
-        return deployment_checks.check_same_scan(report, scan_stack(self.clients, self.names.sample))
+        ref = self._identify_stack(self.names.sample).ref
+        state = open_source(ref.source, self.clients).load(ref)
+        (own,) = scan_stacks([state], self.clients, settings=ScanSettings(strict=True, undeclared="drift"))
+        return deployment_checks.check_same_scan(self._scan(self.names.sample), own)
 
     def _check_author(self) -> Result:
         code_hash = self._upload_code()

@@ -129,6 +129,7 @@ def test_complete_run_follows_an_edit_and_leaves_only_a_report(
 
     # The emulator drops a topic's key, and keeps neither event history nor ResourceProperties.
     rows, expected = result.rows, {5: "fails", 6: "fails", 9: "fails", 11: "holds", 12: "fails", 13: "holds"}
+    assert rows[13].startswith("holds: Both have the same"), rows[13]
     assert {n: row.partition(":")[0] for n, row in rows.items()} == dict.fromkeys(
         rows, "not checked"
     ) | expected

@@ -223,26 +223,29 @@ def test_denied_read_of_the_own_stack_fails(resource: dict[str, Any], verdict: V
     assert deployment.check_own_scan(report).verdict is verdict
 
 
+def build_scan(*sources: Source, gap: str = "") -> Any:
+    """Return a report with a finding on a function's tag from each source."""
+    fields = {"logical_id": "Function", "path": ("Tags", "purpose"), "suppression": None, "kind": "modified"}
+    gaps = [SimpleNamespace(fixable=bool(gap), reason=gap)]
+    return SimpleNamespace(
+        error=None,
+        findings=[SimpleNamespace(source=source, **fields) for source in sources],
+        resources=[SimpleNamespace(logical_id="Function", cause=None, gaps=gaps)],
+    )
+
+
 @pytest.mark.parametrize(
-    ("source", "gaps", "expected", "verdict"),
+    ("deployed", "own", "verdict"),
     [
-        (Source.TEMPLATE, [], ["Tags.purpose"], Verdict.HOLDS),
-        (Source.TEMPLATE, [], [], Verdict.FAILS),
-        (Source.TEMPLATE, [], ["Tags.purpose", "Timeout"], Verdict.FAILS),
-        (Source.SNAPSHOT, [], [], Verdict.HOLDS),
-        (Source.SNAPSHOT, [SimpleNamespace(fixable=True, reason="denied")], [], Verdict.FAILS),
-        (Source.TEMPLATE, [], None, Verdict.NOT_CHECKED),
+        (build_scan(Source.TEMPLATE), build_scan(Source.TEMPLATE), Verdict.HOLDS),
+        (build_scan(Source.TEMPLATE), build_scan(), Verdict.FAILS),
+        (build_scan(), build_scan(Source.TEMPLATE), Verdict.FAILS),
+        (build_scan(Source.SNAPSHOT), build_scan(), Verdict.HOLDS),
+        (build_scan(gap="denied"), build_scan(), Verdict.FAILS),
     ],
 )
-def test_deployed_scan_must_equal_the_callers(
-    source: Source, gaps: list[Any], expected: list[str] | None, verdict: Verdict
-) -> None:
-    finding = SimpleNamespace(
-        logical_id="Function", path=("Tags", "purpose"), suppression=None, source=source
-    )
-    resource = SimpleNamespace(logical_id="Function", cause=None, gaps=gaps)
-    report: Any = SimpleNamespace(error=None, findings=[finding], resources=[resource])
-    assert deployment.check_same_scan(report, {"Function": expected}).verdict is verdict
+def test_deployed_scan_must_equal_the_callers(deployed: Any, own: Any, verdict: Verdict) -> None:
+    assert deployment.check_same_scan(deployed, own).verdict is verdict
 
 
 @pytest.mark.parametrize(

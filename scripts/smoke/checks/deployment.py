@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.findings import Source
+from driftwarden.core.findings import Finding, RedactedResource, ResourceResult, Source, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.reports.document import ScanReport
 from driftwarden.state.cloudformation.api import Item
@@ -93,12 +93,8 @@ def check_own_scan(report: ScanReport) -> Result:
         return Result(Verdict.FAILS, f"The scan failed: {report.error.message}")
     if report.during_deployment:
         return Result(Verdict.NOT_CHECKED, f"The scan overlapped a deploy: {report.during_deployment}")
-    problems = [
-        f"{finding.logical_id} {format_path(finding.path)}".rstrip() + f": {finding.kind}."
-        for finding in report.findings
-        if not finding.suppression
-    ]
-    problems += _describe_failed_reads(report)
+    problems = [_describe_finding(finding) for finding in report.findings if not finding.suppression]
+    problems += _describe_failed_reads(report.resources)
 
     summary = f"{report.summary.checked} of {report.summary.resources} resources were fully compared."
     if problems or report.exit_status:
@@ -108,35 +104,33 @@ def check_own_scan(report: ScanReport) -> Result:
     return Result(Verdict.HOLDS, summary)
 
 
-def check_same_scan(report: ScanReport, expected: Mapping[str, Sequence[str] | None]) -> Result:
-    """Compare the deployed scanner's report with a scan of the same stack by the caller.
-
-    Args:
-        report: The report of a full scan.
-        expected: The caller's results, as `scan_stack` returns them.
-    """
-    if report.error:
-        return Result(Verdict.FAILS, f"The scan failed: {report.error.message}")
-    if unread := [name for name, paths in expected.items() if paths is None]:
-        return Result(Verdict.NOT_CHECKED, f"The caller could not read {', '.join(unread)}.")
-
-    found = {
-        (finding.logical_id, format_path(finding.path))
-        for finding in report.findings
-        # The caller's scan has no snapshot to compare with.
-        if not finding.suppression and finding.source is not Source.SNAPSHOT
-    }
-    wanted = {(name, path) for name, paths in expected.items() for path in paths or ()}
-    problems = [f"Only the scanner found {name} {path}." for name, path in sorted(found - wanted)]
-    problems += [f"Only the caller found {name} {path}." for name, path in sorted(wanted - found)]
-    problems += _describe_failed_reads(report)
+def check_same_scan(deployed: ScanReport, own: StackReport) -> Result:
+    """Compare the deployed scanner's report of a stack with a scan under the caller's credentials."""
+    if deployed.error:
+        return Result(Verdict.FAILS, f"The scan failed: {deployed.error.message}")
+    found = _describe_results(deployed.findings, deployed.resources)
+    expected = _describe_results(own.findings, own.resources)
+    problems = [f"Only the scanner has: {text}" for text in sorted(found - expected)]
+    problems += [f"Only the caller has: {text}" for text in sorted(expected - found)]
     if problems:
         return Result(Verdict.FAILS, " ".join(problems))
-    return Result(Verdict.HOLDS, f"Both found {len(found)} differences in {len(expected)} resources.")
+    return Result(Verdict.HOLDS, f"Both have the same {len(found)} findings and failed reads.")
 
 
-def _describe_failed_reads(report: ScanReport) -> Iterator[str]:
-    for resource in report.resources:
+def _describe_results(
+    findings: Sequence[Finding], resources: Sequence[RedactedResource | ResourceResult]
+) -> set[str]:
+    # The caller's scan has no snapshot to compare with.
+    compared = (item for item in findings if not item.suppression and item.source is not Source.SNAPSHOT)
+    return {*map(_describe_finding, compared), *_describe_failed_reads(resources)}
+
+
+def _describe_finding(finding: Finding) -> str:
+    return f"{finding.logical_id} {format_path(finding.path)}".rstrip() + f": {finding.kind}."
+
+
+def _describe_failed_reads(resources: Sequence[RedactedResource | ResourceResult]) -> Iterator[str]:
+    for resource in resources:
         if resource.cause:
             yield f"{resource.logical_id}: {resource.reason}"
         yield from (f"{resource.logical_id}: {gap.reason}" for gap in resource.gaps if gap.fixable)
