@@ -263,10 +263,10 @@ def test_value_that_an_ignored_release_replaces_is_not_called_ignored(shop: Shop
     shop.release(66, "Intruder")
     assert "web:66" in shop.run()
     shop.release(2, late=late)
-    text = shop.scan() + shop.run(30)
-    assert text.startswith("INFO [resolved]")
-    assert "role Release replaced it" in text
-    assert shop.scan(60) == ""
+    assert shop.scan() + shop.run(30) + shop.scan(60) == ""
+    digest = shop.read_digest()
+    assert "role Release replaced it" in digest
+    assert " ignored: " not in digest
 
 
 def test_reminder_names_the_role_beside_the_session(shop: Shop) -> None:
@@ -459,7 +459,7 @@ class TestWithoutRule:
         for count in (1, 2, 1):
             shop.scale(count)
             texts.append(shop.run())
-        assert list(map(bool, texts)) == [True, True, False]
+        assert list(map(bool, texts)) == [True, False, False]
 
     def test_further_changes_and_ends_are_in_the_digest(self, shop: Shop) -> None:
         for count in (2, 1, 2):

@@ -205,7 +205,7 @@ class TestRepeatedEditsWithoutAuthor:
     @pytest.fixture(autouse=True)
     def _repeat(self, stack: WatchedStack) -> None:
         stack.is_scheduled = True
-        assert [len(edit(stack, Proxy=value)) for value in (1, 0) * 2] == [1, 1, 0, 0]
+        assert [len(edit(stack, Proxy=value)) for value in (1, 0) * 2] == [1, 0, 0, 0]
 
     def test_critical_findings_always_alert(self, stack: WatchedStack) -> None:
         assert all(edit(stack, Ssh=value) for value in (1, 0) * 3)
@@ -213,7 +213,7 @@ class TestRepeatedEditsWithoutAuthor:
     def test_digest_has_each_value_and_end(self, stack: WatchedStack) -> None:
         assert edit(stack, Proxy=2) == []
         (digest,) = run_digest(stack)
-        assert digest["updates"] == {"set": 2, "undone": 1}
+        assert digest["updates"] == {"set": 2, "undone": 2}
 
 
 def test_every_scan_that_exits_1_or_2_can_alert(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:

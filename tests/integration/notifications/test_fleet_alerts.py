@@ -85,9 +85,9 @@ class TestGrouping:
 
     def test_end_found_by_a_partial_scan_does_not_call_the_stack_resolved(self, fleet: Shops) -> None:
         fleet.subscribe("Shop0")
-        fleet.edit("Shop0", VisibilityTimeout=5)
+        fleet.edit("Shop0", Policy=PUBLIC)
         fleet.run()
-        fleet.edit("Shop0", VisibilityTimeout=30)
+        fleet.edit("Shop0", Policy="")
         fleet.wait(0.1)
         fleet.scan("Shop0", services=["sqs.amazonaws.com"])
         (alert,) = fleet.run(0, is_scheduled=True)
