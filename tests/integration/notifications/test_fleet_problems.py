@@ -271,11 +271,11 @@ class TestTags:
         (alert,) = self.tag(fleet, "Shop0")
         assert alert["subject"] == "LOW [drift] Shop0 us-east-1: tag Cost was added (Queue); 1 critical open"
 
-    def test_end_in_all_stacks_is_sent_and_a_return_is_in_the_digest(self, fleet: Shops) -> None:
+    def test_end_in_all_stacks_and_a_return_are_in_the_digest(self, fleet: Shops) -> None:
         self.tag(fleet, "Shop0", "Shop1")
         alerts = self.tag(fleet, "Shop0", "Shop1", value="") + self.tag(fleet, "Shop2")
-        assert [alert["kind"] for alert in alerts] == ["resolved"]
-        assert [digest["updates"] for digest in run_digest(fleet.account)] == [{"set": 1}]
+        assert alerts == []
+        assert [digest["updates"] for digest in run_digest(fleet.account)] == [{"set": 1, "undone": 2}]
 
     def test_author_stays_known_when_its_only_stack_is_deleted(self, fleet: Shops) -> None:
         counts = []

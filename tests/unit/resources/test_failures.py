@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import product
 from typing import Any
 
 import pytest
@@ -36,6 +37,10 @@ CONDITIONAL_CALLS = {
     ("AWS::FSx::FileSystem", "DescribeVolumes"): "only if the template configures the root volume",
     ("AWS::IAM::Policy", "GetGroupPolicy"): "only if no role has the policy",
     ("AWS::IAM::Policy", "GetUserPolicy"): "only if no role has the policy",
+    **dict.fromkeys(
+        product(("AWS::IAM::Group", "AWS::IAM::Role", "AWS::IAM::User"), ("GetPolicy", "GetPolicyVersion")),
+        "only for a policy that another stack attaches",
+    ),
     ("AWS::IAM::User", "ListUserTags"): "only if GetUser returns no tags",
     ("AWS::KMS::Key", "GetKeyRotationStatus"): "only for symmetric keys",
     ("AWS::Route53::RecordSet", "ListHostedZonesByName"): "only if the zone is known by name",

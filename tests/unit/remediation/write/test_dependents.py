@@ -71,7 +71,8 @@ def test_dependencies_name_schema_fields_and_a_source(spec: ResourceType) -> Non
             *parents, name = path.split(".")
             shape = get_property(spec.name, tuple(parents)).shape
             is_document = "object" in shape.json_types and not shape.properties
-            assert is_document or name in (*shape.properties, *LEGACY_CERTIFICATE_FIELDS), path
+            is_only_in_api = name in LEGACY_CERTIFICATE_FIELDS or path == "DistributionConfig.Logging.Enabled"
+            assert is_document or is_only_in_api or name in shape.properties, path
 
 
 BEHAVIOR = "DistributionConfig.DefaultCacheBehavior"

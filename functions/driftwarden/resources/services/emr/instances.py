@@ -14,6 +14,7 @@ from driftwarden.resources.spec.converters import (
     pick,
 )
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.writes import as_is
 
 GroupOrFleet = Literal["InstanceGroup", "InstanceFleet"]
@@ -136,13 +137,15 @@ def _group_by_role(
     return result
 
 
-def _find_declaration(entry: Mapping[str, Any], kind: GroupOrFleet, instances: Mapping[str, Any]) -> Any:
-    """Return the part of `Instances` that declares a group or fleet, or `{}`."""
+def _find_declaration(entry: Mapping[str, Any], kind: GroupOrFleet, instances: Any) -> Mapping[str, Any]:
+    """Return the part of `Instances` that declares a group or fleet, or `{}` if none is known."""
     role = str(entry.get(f"{kind}Type"))
-    if role != "TASK":
-        return instances.get(f"{role.capitalize()}{kind}", {})
-    tasks = instances.get(f"Task{kind}s", ())
-    return next((item for item in tasks if item.get("Name") == entry.get("Name")), {})
+    if role == "TASK":
+        tasks = get_list(instances, f"Task{kind}s")
+        found = [task for task in tasks if get_path(task, "Name") == get_path(entry, "Name")]
+    else:
+        found = [get_path(instances, f"{role.capitalize()}{kind}")]
+    return next((item for item in found if isinstance(item, Mapping)), {})
 
 
 def _restore_cluster_placeholder(response: Any, cluster: str) -> Any:

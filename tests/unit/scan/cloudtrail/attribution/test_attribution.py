@@ -246,7 +246,7 @@ class TestSeveralWriters:
     def test_caller_of_cloud_control_is_an_author(self) -> None:
         request = {"typeName": QUEUE, "identifier": URL}
         update = make_event(eventSource="cloudcontrolapi.amazonaws.com", requestParameters=request)
-        assert attribute(update).summary == "possibly ann@shop.example"
+        assert attribute(update).summary == "possibly ann@shop.example (role AWSReservedSSO_Admin_0a1b2c)"
 
 
 TRAFFIC = make_event(eventID="traffic", eventName="PurgeQueue")
@@ -267,7 +267,7 @@ class TestLookup:
         trail = FakeCloudTrail(endless="ReadOnly", ResourceName=[[make_event()]])
         who = trail.look_up(since=since).who
         assert who
-        assert who.summary == "possibly ann@shop.example"
+        assert who.summary == "possibly ann@shop.example (role AWSReservedSSO_Admin_0a1b2c)"
         assert len(trail.requests) == pages + len((URL, "orders"))
 
     def test_no_request_starts_after_the_deadline(self) -> None:
