@@ -24,7 +24,7 @@ from driftwarden.reports.storage.keys import build_stack_path
 from runtime.function import log_error
 from runtime.metrics import report_missing_subscriber
 from scan_stack.context import ScanContext
-from scan_stack.rules import RecordedRules, load_control_rules
+from scan_stack.rules import RecordedRules, load_alert_settings, load_control_rules
 from scan_stack.storage import StoredScan
 
 
@@ -79,8 +79,7 @@ def _deliver_directly(
     if not event.fleet:
         control_rules = load_control_rules(context, rules)
         rule_files = [rules, control_rules]
-        if control_rules.file:
-            situation = replace(situation, settings=control_rules.file.alerts)
+        situation = replace(situation, settings=load_alert_settings(context, control_rules))
 
     # A scanner may not read its earlier reports, so this one stands in for them.
     sender = context.environment.create_sender(event, event.stack, lambda _: history, lambda _: scan.report)

@@ -8,14 +8,16 @@ from datetime import UTC, datetime
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind
+from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.findings.notices.rules import RuleRecord
 from driftwarden.findings.notices.trusted_accounts import build_trust_notices
-from driftwarden.findings.storage.store import StoredRecord, load_history
+from driftwarden.findings.storage.store import StoredRecord, load_history, locate_record
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import build_corrupt_prefix
+from driftwarden.reports.storage.keys import build_corrupt_prefix, build_rule_record_key
 from driftwarden.scan.evaluate.rule_changes import RuleChangeRecorder
 from driftwarden.state.control import ControlStore, open_control_store
+from driftwarden.state.keys import ControlKeys
 from runtime.function import log_error, redactor
 from scan_stack.context import ScanContext
 
@@ -101,3 +103,21 @@ def load_control_rules(context: ScanContext, used: RecordedRules) -> RecordedRul
     if is_cdkd:
         return record_rules(context, control, file, has_stack_rules=False)
     return RecordedRules(file=file)
+
+
+def load_alert_settings(context: ScanContext, control_rules: RecordedRules) -> AlertSettings:
+    """Return the settings of the control bucket's file, or its recorded `every_scan` if it is unreadable.
+
+    The recorded `digest_below` is not used, because another stack's scanner could forge it to defer alerts.
+    """
+    if control_rules.file:
+        return control_rules.file.alerts
+    uri = f"s3://{context.environment.control_bucket}/{ControlKeys.ignore_rules}"
+    empty = RuleRecord(uri=uri, changed_at="", rules={})
+    prefix = build_corrupt_prefix(context.stack)
+    try:
+        record = locate_record(context.bucket, build_rule_record_key(uri), empty, prefix).load().record
+    except DriftwardenError as error:
+        log_error(error)
+        return AlertSettings()
+    return AlertSettings(every_scan=record.alert_settings.every_scan)

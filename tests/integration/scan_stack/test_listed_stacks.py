@@ -242,6 +242,28 @@ class TestOutage:
             assert [alert["stack"] for alert in stacks.scan() if alert["kind"] == "failed"] == list(NAMES)
         assert stacks.account.pager.counts == (1, 1)
 
+    def test_every_scan_still_applies_while_the_rule_file_is_unreadable(self, stacks: ListedStacks) -> None:
+        stacks.alert_on_every_scan()
+        stacks.account.fault = "GetObject ignore.toml"
+        stacks.fail(*NAMES)
+        for _ in range(2):
+            assert [alert["stack"] for alert in stacks.scan() if alert["kind"] == "failed"] == list(NAMES)
+
+    def test_forged_setting_defers_nothing_while_the_rule_file_is_unreadable(
+        self, stacks: ListedStacks
+    ) -> None:
+        account = stacks.account
+        stacks.set_port("Shop", "Intruder")
+        account.fault = "Publish"
+        with pytest.raises(DriftwardenError):
+            account.scan("Shop")
+        key = "rules/control/ignore.toml.json"
+        forged = json.loads(account.objects[key]) | {"alertSettings": {"digestBelow": "critical"}}
+        account.objects[key] = json.dumps(forged).encode()
+        account.fault = "GetObject ignore.toml"
+        stacks.fail("Shop")
+        assert any("203.0.113.7" in alert["text"] for alert in stacks.scan("Shop"))
+
     def test_digest_names_all_stacks_each_day(self, stacks: ListedStacks) -> None:
         stacks.fail(*NAMES)
         stacks.scan()
