@@ -399,6 +399,9 @@ class TestInventory:
         assert "revert" not in json.dumps(inventory)
         assert new_fleet.account.response["totals"]["byLevel"]["critical"] == 3
 
+    def test_says_that_the_daily_digest_only_counts_critical_findings(self, inventory: Alert) -> None:
+        assert "The digest counts the critical ones daily, and lists all of them weekly." in inventory["text"]
+
     @pytest.mark.usefixtures("inventory")
     def test_findings_are_not_alerted_again_until_their_value_changes(self, new_fleet: Shops) -> None:
         assert new_fleet.run(8 * 24, is_scheduled=True) == []

@@ -19,7 +19,7 @@ from driftwarden.reports.document import Notice
 
 _INVENTORY_NOTES: Final = (
     "A stack's own custom resources and tools often make such changes. Check before you undo one.",
-    "These findings stay open. The digest lists the critical ones daily, and the others weekly.",
+    "These findings stay open. The digest counts the critical ones daily, and lists all of them weekly.",
 )
 _DATE_LENGTH: Final = len("YYYY-MM-DD")
 _WARNING_LENGTH: Final = 200
