@@ -26,6 +26,7 @@ from driftwarden.core.model import (
     StateOrigin,
 )
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
+from driftwarden.findings.model.edits import CLOUDFORMATION_TOOL
 from driftwarden.findings.model.finding import FindingEnd, FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.rating import DifferenceRater
@@ -116,6 +117,9 @@ def _list_differences(
     if severity is NEW_TRUST:
         return [existence]
     critical = [item for item in result.differences if rater.is_critical(result, item)]
+    if resource.may_be_in_stack and resource.creator and resource.creator.tool == CLOUDFORMATION_TOOL:
+        # Only the stack that could not be checked knows which of these values are secret.
+        critical = [replace(item, hides_values=True) for item in critical]
     if severity is NEW_USER:
         return [*critical, existence]
     return critical or [existence]

@@ -14,8 +14,8 @@ from tests.support.memory.commands import run, run_status
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import Alert
-from tests.support.memory.tool_estate import build_queue
-from tests.support.memory.unmanaged import MALLORY, PLACEHOLDER, CreationFleet
+from tests.support.memory.tool_estate import build_policy, build_queue
+from tests.support.memory.unmanaged import CLOUDFORMATION, MALLORY, PLACEHOLDER, CreationFleet
 
 __all__ = ["memory_environment"]
 
@@ -74,6 +74,25 @@ class TestUncheckedStack:
 
             assert (alert["severity"], f"Role-{name}" in alert["subject"]) == ("critical", True)
             assert DOUBT in get_text(alert)
+
+    @pytest.mark.parametrize(("caller", "is_shown"), [(CLOUDFORMATION, False), (MALLORY, True)])
+    def test_values_are_masked_if_cloudformation_created_the_resource(
+        self, fleet: CreationFleet, monkeypatch: pytest.MonkeyPatch, caller: dict[str, Any], is_shown: bool
+    ) -> None:
+        secret = "maple-lantern-4417"
+        trust = build_policy(
+            Principal={"AWS": "arn:aws:iam::999988887777:root"},
+            Action="sts:AssumeRole",
+            Condition={"StringEquals": {"aws:PrincipalTag/team": secret}},
+        )
+        start_endless_deploy(fleet, monkeypatch)
+        fleet.create_role("vendor", caller, trust)
+
+        (alert,) = fleet.run_hours(4)
+
+        assert "an untrusted AWS account was added (Role-vendor)" in alert["subject"]
+        assert (secret in json.dumps(alert)) == is_shown
+        assert any(secret.encode() in body for body in fleet.account.objects.values()) == is_shown
 
     def test_finding_ends_when_its_stack_can_be_read(self, fleet: CreationFleet) -> None:
         fleet.deploy_with_cdkd("Jobs", Role=fleet.create_admin_role("worker"))
