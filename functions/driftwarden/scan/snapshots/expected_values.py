@@ -74,7 +74,8 @@ class ExpectedValuesBuilder:
             open_paths=self.findings.list_open_paths(result),
         )
         snapshot, deployment = self._follow_deployment(stored, result, encoder, adoption)
-        deployment = adoption.filter_watched(deployment, snapshot.deployment)
+        earlier = (stored or snapshot).deployment
+        deployment = adoption.filter_watched(deployment, snapshot.deployment, replaced=earlier)
         still_open_paths = self.findings.list_still_open_paths(result)
 
         # Where cdkd absorbed an edit, expect the earlier value, unless an operator accepted the edit.
@@ -103,7 +104,7 @@ class ExpectedValuesBuilder:
         origin = self.scanner.state.origin
         if stored is None or stored.deployment is None:
             first = describe_deployment(encoder, origin, read_undeclared_values(result, record))
-            return create_snapshot(self.now), adoption.filter_first_read(first, replaced={})
+            return create_snapshot(self.now), adoption.filter_first_read(first, replaced=None)
 
         old = stored.deployment
         if old.read_formats != get_read_formats(record):
@@ -120,7 +121,7 @@ class ExpectedValuesBuilder:
         new = describe_deployment(encoder, origin, read_undeclared_values(result, record))
         if old.identity != new.identity:  # The resource was replaced.
             snapshot = follow_replacement(create_snapshot(self.now), stored)
-            return snapshot, adoption.filter_first_read(new, replaced=old.undeclared_values or {})
+            return snapshot, adoption.filter_first_read(new, replaced=old)
         change = DeploymentChange(self.findings.list_open(record.logical_id), old, new, encoder)
         deployment = change.apply(result, self.scanner.context, self.origins)
         failure = self.scanner.state.failed_operation

@@ -39,18 +39,21 @@ class AdoptionFilter:
     origins: OriginFinder
     open_paths: Sequence[Path]
 
-    def filter_first_read(self, deployment: DeploymentSnapshot, replaced: Properties) -> DeploymentSnapshot:
-        """Decide about a new resource's values. `replaced` has those of the resource that it replaces."""
+    def filter_first_read(
+        self, deployment: DeploymentSnapshot, replaced: DeploymentSnapshot | None
+    ) -> DeploymentSnapshot:
+        """Decide about a new resource's values. `replaced` is that of the resource that it replaces."""
+        old_values = _get_values(replaced)
         for item in self._compare_with(_drop_leaves(deployment.undeclared_values or {})):
             path = _find_stored_path(deployment, item.path)
-            earlier = get_value(replaced, path)
-            if earlier in (ABSENT, MASK):
+            earlier = get_value(old_values, path)
+            if earlier == MASK or (earlier is ABSENT and not _is_comparable(replaced, deployment, path)):
                 deployment = self._filter(deployment, item, DeployEvidence.FIRST_READ, ABSENT)
             elif earlier == get_value(deployment.undeclared_values, path):
                 deployment = self._filter(deployment, item, DeployEvidence.CORRECT_BEFORE, earlier)
             else:
                 change = _replace_expected(
-                    item, get_element(self.encoder.record.resource_type, replaced, item.path)
+                    item, get_element(self.encoder.record.resource_type, old_values, item.path)
                 )
                 deployment = self._filter(deployment, change, DeployEvidence.RESOURCE_REPLACED, earlier)
         return deployment
@@ -65,17 +68,20 @@ class AdoptionFilter:
         return deployment
 
     def filter_watched(
-        self, deployment: DeploymentSnapshot, stored: DeploymentSnapshot | None
+        self,
+        deployment: DeploymentSnapshot,
+        stored: DeploymentSnapshot | None,
+        replaced: DeploymentSnapshot | None,
     ) -> DeploymentSnapshot:
-        """Decide about the watched fields that the `stored` deployment lacks."""
+        """Decide about the watched fields that the `stored` deployment lacks.
+
+        Without one, they are compared with those of the resource that this one has `replaced`.
+        """
         watched = self.result.watched
         if watched is None:
             return deployment
-        evidence = DeployEvidence.FIRST_READ
-        known = {CREATION_MARKER}
-        if stored:
-            evidence = DeployEvidence.NEWLY_READ
-            known.update(stored.undeclared_values or {})
+        known = {CREATION_MARKER, *_get_values(stored)}
+        old_values = _get_values(replaced)
 
         for name, value in watched.values.items():
             if name in known or value is UNKNOWN:
@@ -85,6 +91,11 @@ class AdoptionFilter:
             unedited = None if empty is ABSENT else empty
             if watched.merge(name, unedited) == value:
                 continue
+            evidence = DeployEvidence.FIRST_READ
+            if stored:
+                evidence = DeployEvidence.NEWLY_READ
+            elif name in old_values and old_values[name] != _get_values(deployment).get(name):
+                evidence = DeployEvidence.RESOURCE_REPLACED
             item = Difference(path=(name,), expected=empty, live=value)
             deployment = self._filter(deployment, item, evidence, unedited)
         return deployment
@@ -108,6 +119,20 @@ class AdoptionFilter:
             deployment.undeclared_values, _find_stored_path(deployment, item.path), earlier
         )
         return deployment.model_copy(update={"undeclared_values": values})
+
+
+def _get_values(deployment: DeploymentSnapshot | None) -> Properties:
+    if deployment is None:
+        return {}
+    return deployment.undeclared_values or {}
+
+
+def _is_comparable(old: DeploymentSnapshot | None, new: DeploymentSnapshot, path: Path) -> bool:
+    """Return whether `old` would have a value if its resource had had it. It omits what was declared."""
+    if old is None or old.undeclared_values is None:
+        return False
+    name = str(path[0])
+    return old.declarations.get(name) == new.declarations.get(name)
 
 
 def _replace_expected(item: Difference, stored: Any) -> Difference:

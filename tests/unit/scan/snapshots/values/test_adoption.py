@@ -103,6 +103,26 @@ class TestReplacedResource:
         assert distribution.scan() == distribution.scan() == paths
         assert distribution.explain(with_ttl(seconds))[TTL] == ("drift" if paths else "adopted")
 
+    @pytest.mark.parametrize(("declared", "paths"), [({}, ["Description"]), ({"Description": "ours"}, [])])
+    def test_critical_value_that_the_old_resource_lacked_is_reported(
+        self, declared: dict[str, str], paths: list[str]
+    ) -> None:
+        source = {"Source": "orders"}
+        pipe = create("Pipes::Pipe", source | declared, source | declared, build_rule("Description"))
+        assert pipe.scan() == []
+        pipe.deploy(source, source | {"Description": "edited"})
+        pipe.record = replace(pipe.record, source_id="second")
+        assert pipe.scan() == pipe.scan() == paths
+
+    @pytest.mark.parametrize(("options", "paths"), [("dopt-1", []), ("dopt-2", ["DhcpOptionsId"])])
+    def test_critical_change_of_a_watched_value_is_reported(self, options: str, paths: list[str]) -> None:
+        vpc = create("EC2::VPC", {}, {}, build_rule("DhcpOptionsId"))
+        vpc.responses = {"main": {"DhcpOptionsId": "dopt-1"}}
+        assert vpc.scan() == []
+        replace_resource(vpc, {})
+        vpc.responses = {"main": {"DhcpOptionsId": options}}
+        assert vpc.scan() == vpc.scan() == paths
+
     def test_database_that_became_public_is_reported_until_it_is_private(self) -> None:
         database = create("RDS::DBInstance", {}, {"PubliclyAccessible": False})
         database.scan()
