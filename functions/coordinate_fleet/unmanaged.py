@@ -105,6 +105,7 @@ class PlaceholderPlanner:
                     physical_id=item.physical_id,
                     since=item.left_at,
                     former_stack=history.stack,
+                    has_secrets=item.has_secrets,
                 )
                 self._retained[stack].append(resource)
 

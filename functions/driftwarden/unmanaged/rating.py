@@ -117,12 +117,17 @@ def _list_differences(
     if severity is NEW_TRUST:
         return [existence]
     critical = [item for item in result.differences if rater.is_critical(result, item)]
-    if resource.may_be_in_stack and resource.creator and resource.creator.tool == CLOUDFORMATION_TOOL:
-        # Only the stack that could not be checked knows which of these values are secret.
+    if _may_have_unknown_secrets(resource):
         critical = [replace(item, hides_values=True) for item in critical]
     if severity is NEW_USER:
         return [*critical, existence]
     return critical or [existence]
+
+
+def _may_have_unknown_secrets(resource: UnmanagedResource) -> bool:
+    """Return whether only a former or an unchecked stack could say which of its values are secret."""
+    is_from_stack = resource.creator is not None and resource.creator.tool == CLOUDFORMATION_TOOL
+    return resource.has_secrets or (resource.may_be_in_stack and is_from_stack)
 
 
 def was_read(resource: ResourceResult) -> bool:

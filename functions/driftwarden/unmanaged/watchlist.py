@@ -56,6 +56,7 @@ class UnmanagedResource(LenientModel):
         since: When it was created, or left its stack.
         creator: None unless event history showed the creation.
         former_stack: The name of the stack that left it behind, or "".
+        has_secrets: Whether that stack gave it a secret.
         is_rated: Whether a scan has read it.
         may_be_in_stack: No search has covered every stack that could have it.
     """
@@ -65,6 +66,7 @@ class UnmanagedResource(LenientModel):
     since: Timestamp
     creator: Annotated[Writer, Record()] | None = None
     former_stack: str = ""
+    has_secrets: bool = False
     is_rated: bool = False
     may_be_in_stack: bool = False
 

@@ -14,12 +14,13 @@ from tests.support.memory.commands import run, run_status
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import Alert
-from tests.support.memory.tool_estate import build_policy, build_queue
+from tests.support.memory.tool_estate import build_policy, build_queue, build_role
 from tests.support.memory.unmanaged import CLOUDFORMATION, MALLORY, PLACEHOLDER, CreationFleet
 
 __all__ = ["memory_environment"]
 
 DOUBT = "a stack may have this resource"
+SECRET = "maple-lantern-4417"
 
 
 @pytest.fixture
@@ -59,6 +60,31 @@ def create_user(fleet: CreationFleet, name: str) -> None:
     fleet.log(MALLORY, "iam:CreateUser", {"userName": name}, {"user": {"userName": name}})
 
 
+def build_trust(team: Any) -> dict[str, Any]:
+    return build_policy(
+        Principal={"AWS": "arn:aws:iam::999988887777:root"},
+        Action="sts:AssumeRole",
+        Condition={"StringEquals": {"aws:PrincipalTag/team": team}},
+    )
+
+
+@pytest.mark.parametrize(("declared", "is_shown"), [({"Ref": "Team"}, False), (SECRET, True)])
+def test_retained_resource_alerts_without_the_secret_of_its_stack(
+    fleet: CreationFleet, declared: Any, is_shown: bool
+) -> None:
+    fleet.account.add(build_role("vendor", build_trust(SECRET)))
+    resources = {"Role": build_role("vendor", build_trust(declared))}
+    stack = fleet.account.api.deploy("Vendor", resources, parameters={"Team": "****"})
+    stack.template["Resources"]["Role"]["DeletionPolicy"] = "Retain"
+    fleet.run_hours(1)
+    stack.set_status("DELETE_COMPLETE")
+
+    (alert,) = fleet.run_hours(4)
+
+    assert "an untrusted AWS account was added (Role-vendor)" in alert["subject"]
+    assert (SECRET in str([alert, fleet.account.objects])) == is_shown
+
+
 class TestUncheckedStack:
     @pytest.mark.parametrize("block", [deny_state_bucket, corrupt_state, start_endless_deploy])
     def test_each_resource_waits_for_one_more_run(
@@ -79,20 +105,14 @@ class TestUncheckedStack:
     def test_values_are_masked_if_cloudformation_created_the_resource(
         self, fleet: CreationFleet, monkeypatch: pytest.MonkeyPatch, caller: dict[str, Any], is_shown: bool
     ) -> None:
-        secret = "maple-lantern-4417"
-        trust = build_policy(
-            Principal={"AWS": "arn:aws:iam::999988887777:root"},
-            Action="sts:AssumeRole",
-            Condition={"StringEquals": {"aws:PrincipalTag/team": secret}},
-        )
         start_endless_deploy(fleet, monkeypatch)
-        fleet.create_role("vendor", caller, trust)
+        fleet.create_role("vendor", caller, build_trust(SECRET))
 
         (alert,) = fleet.run_hours(4)
 
         assert "an untrusted AWS account was added (Role-vendor)" in alert["subject"]
-        assert (secret in json.dumps(alert)) == is_shown
-        assert any(secret.encode() in body for body in fleet.account.objects.values()) == is_shown
+        assert (SECRET in json.dumps(alert)) == is_shown
+        assert any(SECRET.encode() in body for body in fleet.account.objects.values()) == is_shown
 
     def test_finding_ends_when_its_stack_can_be_read(self, fleet: CreationFleet) -> None:
         fleet.deploy_with_cdkd("Jobs", Role=fleet.create_admin_role("worker"))

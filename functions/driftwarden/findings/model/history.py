@@ -43,6 +43,7 @@ class RetainedResource(LenientModel):
 
     Attributes:
         has_policy: Its `DeletionPolicy` retains it. Otherwise its deletion failed, and a retry can skip it.
+        has_secrets: Its declaration has a NoEcho value or a dynamic reference.
         left_at: When a scan found that it had left the stack, or "".
     """
 
@@ -50,6 +51,7 @@ class RetainedResource(LenientModel):
     type: str
     physical_id: str
     has_policy: bool
+    has_secrets: bool = False
     left_at: Timestamp | Literal[""] = ""
 
 

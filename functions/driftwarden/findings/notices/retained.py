@@ -9,6 +9,7 @@ from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.model.history import FindingHistory, RetainedResource
 from driftwarden.findings.tracking.evidence import ScanEvidence, ScanInputs
 from driftwarden.secrets.output.physical_ids import mask_physical_id
+from driftwarden.secrets.text.references import may_contain_secrets
 
 _RETENTION: Final = timedelta(days=7)
 """How long a history lists a resource that has left, so that the fleet's next run finds it."""
@@ -59,4 +60,5 @@ def _iter_retained(inputs: ScanInputs) -> Iterator[RetainedResource]:
                 type=record.resource_type,
                 physical_id=inputs.redactor.sanitize_text(mask_physical_id(record, inputs.records)),
                 has_policy=record.is_retained,
+                has_secrets=may_contain_secrets(record),
             )
