@@ -49,8 +49,7 @@ def _request_fleet_delivery(context: ScanContext, history: FindingHistory, rules
     if event.is_part_of_run or not event.alerts_queue:
         return []
     has_rule_changes = bool(rules.stored and rules.stored.record.pending_notices)
-    # The fleet must know the incidents of a moved resource before its old stack leaves them.
-    if not (has_rule_changes or has_due_updates(history) or history.sent.incidents):
+    if not has_rule_changes and not has_due_updates(history):
         return []
 
     request = AlertRequest(
