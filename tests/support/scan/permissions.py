@@ -14,6 +14,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import StackState
+from driftwarden.core.unmanaged import UNMANAGED_STACK
+from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.iam_actions import get_iam_action
@@ -71,6 +73,9 @@ class ScanRequests:
         denied = set()
         for state, requests in self._scans:
             named = list_named_actions(*describe_permissions([state], revert=False))
+            if state.ref.name == UNMANAGED_STACK:
+                # Only a fleet has it. Its role reads every type, also a user's groups and policies.
+                named.update(list_read_actions(["AWS::IAM::Group", "AWS::IAM::ManagedPolicy"]))
             for service, operation in requests:
                 if named.isdisjoint(_list_possible_actions(state, service, operation)):
                     denied.add(f"{service}:{operation} in a scan of {state.ref.name}")
