@@ -471,7 +471,7 @@ class TestWithoutRule:
 
     def test_edit_that_returns_after_someone_else_undid_it_alerts(self, shop: Shop) -> None:
         shop.scale(2, "Operator")
-        assert "role Operator" in shop.run()
+        assert shop.run() == ""
         shop.scale(1)
         assert "[drift]" in shop.run()
 
