@@ -636,5 +636,5 @@ def test_value_that_came_and_went_survives_each_failure_of_the_digest(
     machine = AlertMachine(create(monkeypatch), Counter())
     for fault in DIGEST_FAULTS:
         machine.repeat_edits("Queue", QUEUE_FAULT, fault)
-    # Only the first edit and its end have an alert.
-    assert machine.totals["changes in digests"] == 4 * len(DIGEST_FAULTS) - 2
+    # Only the first edit has an alert.
+    assert machine.totals["changes in digests"] == 4 * len(DIGEST_FAULTS) - 1
