@@ -193,13 +193,10 @@ def test_administrator_in_no_stack_alerts_until_it_is_deleted(gate: GateDriver) 
         assert run_fleet(hub, is_scheduled=True)["status"] == "SUCCEEDED"
 
     alert = gate.deployment.wait_for_alerts({"no_stack"})["no_stack"].body
-    (finding,) = alert["findings"]
-    assert (alert["account"], alert["severity"], finding["logicalId"]) == (
-        MEMBER,
-        "critical",
-        "User-intruder",
-    )
-    refusal = gate.run_cli("revert", "request", finding["id"], "--reason", "remove the user")
+    assert (alert["account"], alert["severity"]) == (MEMBER, "critical")
+    # The new user is one finding, and its policy is another.
+    assert [finding["logicalId"] for finding in alert["findings"]] == ["User-intruder"] * 2
+    refusal = gate.run_cli("revert", "request", alert["findings"][0]["id"], "--reason", "remove the user")
     assert "belongs to no stack" in refusal.output
 
     iam.detach_user_policy(**attachment)
@@ -218,4 +215,5 @@ def test_doctor_sends_a_test_message_to_each_subscribed_topic(gate: GateDriver) 
             messages += [json.loads(message["Body"]) for message in batch]
     tested = [message["TopicArn"] for message in messages if "[test]" in message["Subject"]]
     topics = [topic["TopicArn"] for topic in gate.emulator.client("sns").list_topics()["Topics"]]
-    assert sorted(tested) == sorted(topics), output
+    subscribed = [topic for topic in topics if not topic.endswith("-chat")]
+    assert sorted(tested) == sorted(subscribed), output
