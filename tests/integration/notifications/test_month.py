@@ -91,7 +91,7 @@ def test_month_with_previews_and_a_tagging_job_sends_little_but_news(monkeypatch
     assert team.TAG in get_news(team.FIRST_TAGGING, "drift")
     assert team.HOTFIX_POLICY in get_news(team.HOTFIX, "drift")
     assert "MemorySize" in get_news(team.HOTFIX, "drift")
-    assert "MemorySize" in get_news(team.HOTFIX_END, "ended", "resolved")
+    assert get_news(team.HOTFIX_END, "ended", "resolved") == "", "the digest has the end"
     assert account.first_denial in range(team.READ_DENIED, team.READ_DENIED + 25)
     assert "Network" in get_news(account.first_denial or 0)
     assert team.NEW_REGION in get_news(team.REGION_ENABLED)
