@@ -71,8 +71,11 @@ class ScanRequests:
         from driftwarden.cli.commands.permissions.run import describe_permissions
 
         denied = set()
+        scanned = {state.ref: state for state, _ in self._scans}
         for state, requests in self._scans:
-            named = list_named_actions(*describe_permissions([state], revert=False))
+            # The command prints one policy for a stack and its nested stacks.
+            related = [scanned[ref] for ref in scanned if ref != state.ref and ref.root == state.ref.root]
+            named = list_named_actions(*describe_permissions([state, *related], revert=False))
             if state.ref.name == UNMANAGED_STACK:
                 # Only a fleet has it. Its role reads every type, also a user's groups and policies.
                 named.update(list_read_actions(["AWS::IAM::Group", "AWS::IAM::ManagedPolicy"]))
