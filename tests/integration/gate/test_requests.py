@@ -234,8 +234,9 @@ class TestForgedSelection:
 def record_editor(gate: GateHarness) -> None:
     gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
     history = gate.harness.report(key := "findings/123456789012/us-east-1/Shop.json")
-    who = {"person": "zoe", "tool": "console", "event": "E", "time": "T", "certainty": "exact", "url": ""}
-    history["findings"] = [{**finding, "who": who} for finding in history["findings"]]
+    writer = {"person": "zoe", "tool": "console", "event": "E", "time": "T", "certainty": "exact"}
+    author = {"state": "unconfirmed", "identities": [writer]}
+    history["findings"] = [{**finding, "author": author} for finding in history["findings"]]
     gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(history))
 
 
