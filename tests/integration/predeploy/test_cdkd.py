@@ -193,7 +193,7 @@ def test_end_of_a_finding_says_whether_a_deployment_undid_the_edit(
     deploy(queue, **declared)
     queue.scan()
     (alert,) = harness.alerts()
-    assert alert["Subject"].endswith(f": Orders {state}")
+    assert alert["Subject"].endswith(f": {state}: VisibilityTimeout (Orders)")
     assert ("a deploy overwrote the edit" in alert["Message"]) == (state == "overwritten")
     assert (
         run("history", "Shop", "--json").reports["events"][-1]["reason"] == END_REASONS[FindingState(state)]
