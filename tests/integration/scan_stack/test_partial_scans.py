@@ -89,9 +89,7 @@ def test_resolves_only_findings_in_scope(shop: PartialScanStack) -> None:
     shop.harness.alerts()
     shop.edit("Orders", 30)
     shop.scan("Orders")
-    (alert,) = shop.harness.alerts()
-    body = json.loads(alert["Message"])
-    assert (body["kind"], body["notes"][0].startswith("Also open: 1 ")) == ("ended", True)
+    assert shop.harness.alerts() == [], "the end waits for the digest"
     states = {entry["logicalId"]: entry["state"] for entry in shop.harness.report(FINDINGS)["findings"]}
     assert states == {"Orders": "resolved", "Retry": "new"}
 
