@@ -210,6 +210,7 @@ def test_critical_finding_comes_first_once_and_is_then_counted(shop: WatchedStac
         "INFO [digest] Driftwarden: no changes; 1 critical open",
     ]
     assert [digest.get("severity") for digest in (first, second, third)] == ["critical", "medium", None]
+    assert third["digest"] == []
     assert first["text"].index("port 22") < first["text"].index("the delay is 1")
     assert "port 22" not in second["text"]
     assert "Still open: 1 older critical finding." in second["text"]

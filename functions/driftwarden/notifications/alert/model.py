@@ -298,7 +298,11 @@ class AlertDocument(JsonModel):
 
     def to_json(self) -> str:
         """Serialize the alert as JSON subscribers receive it."""
-        return dumps(self.model_dump(by_alias=True, exclude_defaults=True)).decode()
+        content = self.model_dump(by_alias=True, exclude_defaults=True)
+        if self.kind == "digest":
+            # A subscriber can rely on the list, even if the digest only counts findings or lists problems.
+            content.setdefault("digest", [])
+        return dumps(content).decode()
 
     def _is_leading(self, entry: AlertEntry) -> bool:
         return isinstance(entry, AlertFinding) and entry.id == self.leading_finding
