@@ -1,10 +1,17 @@
-"""The examples of the documentation."""
+"""The pages and examples of the documentation."""
 
 from __future__ import annotations
 
 import re
+from typing import Final
 
 from tests.support.paths import ROOT
+
+PAGES: Final = sorted(
+    page for pattern in ("*.md", ".github/*.md", "events/*.md", "docs/**/*.md") for page in ROOT.glob(pattern)
+)
+BLOCK: Final = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+"""A code block. The groups are its language and its text."""
 
 
 def read_blocks(page: str, heading: str, language: str = "sh") -> list[str]:
