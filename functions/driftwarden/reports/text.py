@@ -45,7 +45,9 @@ SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {
 }
 
 
-def format_report(report: StackReport, width: int = 0, *, verbose: bool = False) -> Iterator[StyledLine]:
+def format_report(
+    report: StackReport, width: int = 0, *, verbose: bool = False, lists_gaps: bool = False
+) -> Iterator[StyledLine]:
     """Yield the findings by severity, then the coverage gaps, then a summary line.
 
     A stack with nothing to report produces only the summary line.
@@ -53,12 +55,13 @@ def format_report(report: StackReport, width: int = 0, *, verbose: bool = False)
     Args:
         report: The redacted results.
         width: Terminal width in characters; 0 disables wrapping.
-        verbose: Whether to list each gap that needs no action with its reason, instead of one line for all.
+        verbose: Whether to show each finding's rule codes. Implies `lists_gaps`.
+        lists_gaps: Whether to list each gap that needs no action with its reason, instead of a line for all.
     """
     lines = [
-        *_format_findings(report, report.findings, width),
+        *_format_findings(report, report.findings, width, verbose=verbose),
         *_format_suppressed(report),
-        *_format_gaps(report, verbose=verbose),
+        *_format_gaps(report, verbose=verbose or lists_gaps),
         *_format_incomplete(report),
         *_format_unsupported(report),
         *(StyledLine(f"  ! {escape_controls(warning)}", "warn") for warning in report.warnings),
@@ -69,7 +72,9 @@ def format_report(report: StackReport, width: int = 0, *, verbose: bool = False)
     yield format_summary(report)
 
 
-def _format_findings(report: StackReport, findings: Iterable[Finding], width: int) -> Iterator[StyledLine]:
+def _format_findings(
+    report: StackReport, findings: Iterable[Finding], width: int, *, verbose: bool = False
+) -> Iterator[StyledLine]:
     """List unsuppressed findings by resource, under the resource's highest severity."""
     shown, summaries = summarize_children(sort_findings(findings))
     resources = {resource.logical_id: resource for resource in report.resources}
@@ -80,7 +85,7 @@ def _format_findings(report: StackReport, findings: Iterable[Finding], width: in
             yield StyledLine(f"  {level.value.upper()}", SEVERITY_STYLES[level])
         yield from _format_heading(resources[logical_id])
         for finding in group:
-            yield from format_finding(finding, width)
+            yield from format_finding(finding, width, verbose=verbose)
     yield from (StyledLine(f"  + {text}; --format jsonl lists all", "warn") for text in summaries)
 
 
@@ -96,15 +101,24 @@ def _format_heading(resource: ResourceResult) -> Iterator[StyledLine]:
             yield StyledLine(f"      {label}: {escape_controls(value)}", "dim")
 
 
-def format_finding(finding: Finding, width: int = 0) -> Iterator[StyledLine]:
-    """Yield a finding's values, and then its severity, its kind and its id, if it has one."""
+def format_finding(finding: Finding, width: int = 0, *, verbose: bool = False) -> Iterator[StyledLine]:
+    """Yield a finding's values, and then a line such as `medium: behaviour may differ, id ID`.
+
+    That line names the kind, unless it is the usual one. `verbose` adds the rule codes and every kind.
+    """
     if finding.path:
         yield from format_change_lines(format_path(finding.path), finding.expected, finding.live, width)
     severity = finding.severity
-    kind = str(finding.kind)
+    text = f"{severity.level}: {severity.reason}"
+    if verbose:
+        text += f" [{format_rule_ids(finding)}]"
+    notes = []
+    if verbose or finding.kind is not Kind.MODIFIED:
+        notes.append(str(finding.kind))
     if finding.since:
-        kind += f", changed since the snapshot of {finding.since}"
-    text = f"{severity.level}: {severity.reason} [{format_rule_ids(finding)}] ({kind})"
+        notes.append(f"changed since the snapshot of {finding.since}")
+    if notes:
+        text += f" ({', '.join(notes)})"
     yield StyledLine(
         f"        {escape_controls(text)}{format_id(finding.id)}", SEVERITY_STYLES[severity.level]
     )

@@ -114,7 +114,7 @@ class TestExplain:
         for expected in (
             "Queue (AWS::SQS::Queue) in Shop (us-east-1)",
             "+/- VisibilityTimeout: 60 -> 77",
-            "medium: behaviour may differ [G5]",
+            "medium: behaviour may differ, id ",
             "VisibilityTimeout: persisting since 2026-03-02T08:00:00Z",
             "or accept it: driftwarden accept ",
         ):
@@ -126,6 +126,9 @@ class TestExplain:
 
     def test_verbose_lists_the_decisions(self, run: CliRunner) -> None:
         assert "VisibilityTimeout: drift" in run("explain", "Shop", "Queue", "--verbose").out
+
+    def test_verbose_shows_the_rule_code(self, run: CliRunner) -> None:
+        assert "behaviour may differ [G5]" in run("explain", "Shop", "Queue", "--verbose").out
 
     def test_needs_no_reports_bucket(self, run: CliRunner) -> None:
         result = run("explain", "Shop", "Queue")

@@ -64,7 +64,7 @@ class ConsoleOutput:
         self.json = json
         self._is_quiet = is_quiet
         self._on_confirm = on_confirm
-        self._verbose = False
+        self.verbose = False
         self._redactor = redactor
         self._stderr = _create_console(sys.stderr)
         self._text_console = self._stderr
@@ -103,8 +103,8 @@ class ConsoleOutput:
 
     def print_preview(self, report: StackReport) -> None:
         """Print a stack's preview. If that says everything, `print_reports` omits the stack."""
-        self._print_stack(format_preview(report, verbose=self._verbose))
-        if not has_details(report, verbose=self._verbose):
+        self._print_stack(format_preview(report, verbose=self.verbose))
+        if not has_details(report, verbose=self.verbose):
             self._finished_stacks.add(report.ref)
 
     def print_reports(self, reports: Iterable[StackReport], file: Path | None = None) -> None:
@@ -115,13 +115,13 @@ class ConsoleOutput:
             self.write_document(stream_json_array(redacted), file)
             return
         if file is not None:
-            texts = (format_report(report, verbose=self._verbose) for report in reports)
+            texts = (format_report(report, verbose=self.verbose) for report in reports)
             self.print_lines(chain.from_iterable(texts), file)
             return
         for report in reports:
-            if report.ref in self._finished_stacks and not has_details(report, verbose=self._verbose):
+            if report.ref in self._finished_stacks and not has_details(report, verbose=self.verbose):
                 continue
-            lines = list(format_report(report, self.width, verbose=self._verbose))
+            lines = list(format_report(report, self.width, verbose=self.verbose))
             if self._has_printed_stack:
                 lines.insert(0, StyledLine(""))
             self._print_stack(lines)
@@ -198,7 +198,7 @@ class ConsoleOutput:
 
     def enable_debug_logging(self) -> None:
         """Print this package's log records below the WARNING level."""
-        self._verbose = True
+        self.verbose = True
         handler = LineHandler(
             lambda text: self._print(self._text_console, StyledLine(f"debug: {text}", "dim"))
         )

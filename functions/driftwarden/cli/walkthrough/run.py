@@ -70,7 +70,7 @@ class _WalkThrough:
         except DriftwardenError as error:
             self._out.print_error(*error.lines)
             return
-        self._out.print_lines(_format_item(item, subject, self._out.width))
+        self._out.print_lines(_format_item(item, subject, self._out.width, verbose=self._out.verbose))
 
         responses = list_responses(item, subject)
         while item.id not in self._completed:
@@ -151,10 +151,10 @@ class _WalkThrough:
             yield StyledLine("  ...")
 
 
-def _format_item(item: Item, subject: Subject, width: int) -> Iterator[StyledLine]:
+def _format_item(item: Item, subject: Subject, width: int, *, verbose: bool) -> Iterator[StyledLine]:
     yield StyledLine(escape_controls(f"  stack {item.stack.description}"), "dim")
     if subject.finding:
-        yield from format_finding(replace(subject.finding, id=""), width)
+        yield from format_finding(replace(subject.finding, id=""), width, verbose=verbose)
     else:
         yield StyledLine(escape_controls(f"  {item.summary}"))
     if item.author:

@@ -35,7 +35,7 @@ _ADDED_CHILD_RULE = "ADD-CHILD"
 def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str:
     """Return why a rule can have no effect on a stack with these resources, or "" if it might."""
     if isinstance(rule, SeverityRule) and rule.rule and rule.rule not in list_rule_ids():
-        return f"there is no built-in rule {rule.rule}; copy the id from a finding"
+        return f"there is no built-in rule {rule.rule}; copy its code from `driftwarden explain ID --verbose`"
     selected = [record for record in records if rule.matches_resource(record)]
     if not selected:
         is_unknown = _is_literal(rule.resource_type) and get_schema(rule.resource_type) is None

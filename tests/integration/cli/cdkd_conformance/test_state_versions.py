@@ -66,9 +66,9 @@ def test_version_12_copy_of_the_recorded_parameter_version_is_rated_as_rotated(a
     token = "{{resolve:ssm:db}}"
     row = create_stage({"db": token}, {"db": SECRET})
     put_state({"Stage": row}, version=11)
-    assert "S-ROTATED" not in account.drift().out
+    assert "S-ROTATED" not in account.drift("--verbose").out
     put_state({"Stage": row | {"referenceProvenance": {token: {"versions": ["1"]}}}}, version=12)
-    assert "S-ROTATED" in account.drift().out
+    assert "S-ROTATED" in account.drift("--verbose").out
 
 
 def test_version_13_acceptances_end_when_the_stack_is_created_again(account: Account) -> None:

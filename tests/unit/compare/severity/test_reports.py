@@ -47,10 +47,25 @@ def test_text_report_is_ordered_by_severity() -> None:
     assert lines.index("  CRITICAL") < lines.index("  ~ Zrole (AWS::IAM::Role)")
     assert lines.index("  MEDIUM") < lines.index("  ~ AQueue (AWS::SQS::Queue)")
     assert lines.index("  CRITICAL") < lines.index("  MEDIUM")
-    rating = (
-        "        critical: administrator access is granted [A-ADMIN, IAM.1, CIS AWS v5.0.0 1.15] (undeclared)"
-    )
-    assert any(line.startswith(f"{rating}, id ") for line in lines)
+
+
+@pytest.mark.parametrize(
+    ("resource", "verbose", "expected"),
+    [
+        (TIMEOUT, False, "medium: behaviour may differ"),
+        (TIMEOUT, True, "medium: behaviour may differ [G5] (modified)"),
+        (ADMIN, False, "critical: administrator access is granted (undeclared)"),
+        (
+            ADMIN,
+            True,
+            "critical: administrator access is granted [A-ADMIN, IAM.1, CIS AWS v5.0.0 1.15] (undeclared)",
+        ),
+    ],
+)
+def test_only_verbose_text_has_rule_codes(resource: Resource, verbose: bool, expected: str) -> None:
+    lines = [line.text.strip() for line in format_report(build_report(resource), verbose=verbose)]
+
+    assert [line.partition(", id ")[0] for line in lines if ", id " in line] == [expected]
 
 
 def test_json_severities_are_ordered_by_level() -> None:

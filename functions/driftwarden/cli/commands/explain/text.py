@@ -58,7 +58,7 @@ def _format_one_finding(whole: ResourceDetails, commands: StackCommands) -> Iter
     for finding in findings:
         yield from format_finding(replace(finding, id=""))
     suppressed = tuple(sort_suppressed(report.findings))
-    yield from _format_scan(replace(report, findings=suppressed), verbose=False)
+    yield from _format_scan(replace(report, findings=suppressed))
     yield from _format_missing_finding(details)
     paths = {format_path(finding.path) for finding in findings}
     yield from _format_section("DEPLOYS", (row.rule for row in _list_origins(details) if row.path in paths))
@@ -84,7 +84,7 @@ def _format_whole_resource(
     # The finding that was asked for comes first.
     findings = sorted(sort_findings(report.findings), key=lambda item: item.id != details.finding_id)
     yield from _format_heading(details, ("construct", "physical id", "console", "report"))
-    lines = _format_scan(report, verbose=True)
+    lines = _format_scan(report, verbose=verbose, lists_gaps=True)
     yield from lines
     if not lines:
         yield StyledLine("  no drift: all comparable properties have their expected values", "good")
@@ -119,7 +119,7 @@ def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iter
         yield from (StyledLine(f"  {title}"), *body)
 
 
-def _format_scan(report: StackReport, *, verbose: bool) -> list[StyledLine]:
+def _format_scan(report: StackReport, *, verbose: bool = False, lists_gaps: bool = False) -> list[StyledLine]:
     """Return the findings, what was not compared and the warnings, without the stack's title and summary."""
     # The heading has these identifiers, and a scan of one resource is partial on purpose.
     shown = replace(
@@ -127,7 +127,7 @@ def _format_scan(report: StackReport, *, verbose: bool) -> list[StyledLine]:
         resources=tuple(replace(item, physical_id="", construct_path="") for item in report.resources),
         warnings=tuple(text for text in report.warnings if text != PARTIAL_SCAN_WARNING),
     )
-    return list(format_report(shown, verbose=verbose))[1:-1]
+    return list(format_report(shown, verbose=verbose, lists_gaps=lists_gaps))[1:-1]
 
 
 def _format_missing_finding(details: ResourceDetails) -> Iterator[StyledLine]:
