@@ -106,7 +106,7 @@ def _describe_plan(plan: InstallPlan, bucket: str) -> str:
             lines.append(f"This deletes the stack {name}, whose creation failed.")
         lines += [
             f"This creates the stack {name}, version {__version__}. Its IAM roles can read your resources.",
-            "For 40 stacks, it costs an estimated 14 to 19 USD a month. See docs/explanation/cost.md.",
+            "For 40 stacks, it costs an estimated 11 to 16 USD a month. See docs/guides/install.md#cost.",
         ]
     lines.append(f"Its code is uploaded to the bucket {bucket}.")
 

@@ -14,7 +14,7 @@ INSTALLATION_ENV_VAR: Final = "DRIFTWARDEN_INSTALLATION"
 TEMPLATE_REFUSAL: Final = (
     "{stack} in {region} was deployed from the single template, which a configuration file cannot update. "
     "Nothing was changed. To keep its acceptances, rules and findings, follow "
-    "docs/guides/configuration-file.md#move-to-a-configuration-file."
+    "docs/guides/install.md#move-to-a-configuration-file."
 )
 
 

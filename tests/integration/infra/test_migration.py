@@ -29,7 +29,7 @@ REGION: Final = "us-east-1"
 SHOP, OWN = (
     StackId("123456789012", REGION, name, SourceKind.CLOUDFORMATION) for name in ("Shop", "Driftwarden")
 )
-GUIDE: Final = "docs/guides/configuration-file.md#move-to-a-configuration-file"
+GUIDE: Final = "docs/guides/install.md#move-to-a-configuration-file"
 
 
 def create_deployment(prefix: str, **sections: Any) -> None:

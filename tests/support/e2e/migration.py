@@ -14,7 +14,7 @@ from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.docs.guides import read_blocks
 from tests.support.paths import ROOT
 
-PREPARE, DELETE, DEPLOY = read_blocks("docs/guides/configuration-file.md", "Move to a configuration file")
+PREPARE, DELETE, DEPLOY = read_blocks("docs/guides/install.md", "Move to a configuration file")
 _INBOX: Final = f"arn:aws:sqs:{REGION}:{ACCOUNT}:on-call-inbox"
 
 
