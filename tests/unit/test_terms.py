@@ -104,7 +104,7 @@ def test_public_classes_have_different_names(sources: dict[str, str]) -> None:
 
 
 def test_each_term_is_defined_once(sources: dict[str, str]) -> None:
-    page = (ROOT / "docs/explanation/architecture.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/contributing/architecture.md").read_text(encoding="utf-8")
     table = page.split("| Term | Meaning |")[1].partition("\n\n")[0]
     terms = re.findall(r"\n\| (\w[^|]*) \|", table)
     for block in re.findall(r"\nTerms:((?:\n[ -].*)+)", "".join(sources.values())):
