@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -23,7 +24,16 @@ SECRET = "correct-horse/battery+staple"
 
 
 class Shops(MemoryFleet):
-    """Stacks that each have a `Queue` and a `Logs` group."""
+    """Stacks that each have a `Queue` and a `Logs` group. Their daily scans are due 24 hours from now."""
+
+    def __init__(self, account: MemoryAccount, monkeypatch: pytest.MonkeyPatch) -> None:
+        super().__init__(account, monkeypatch)
+        # The real time of a daily scan depends on the stack, so a test would meet it at some hours of the day.
+        start = datetime.now(UTC).replace(microsecond=0)
+        monkeypatch.setattr(
+            "driftwarden.findings.schedule._get_day_number",
+            lambda _, timestamp: (datetime.fromisoformat(timestamp) - start).days,
+        )
 
     def deploy(self, *names: str) -> None:
         for name in names:
