@@ -172,10 +172,7 @@ class ChildReadContext(ReadContext):
 
         request = self.fill(call.params)
         if request is ABSENT:
-            raise ReadError(
-                f"the resource does not declare a property that {call.operation} needs.",
-                operation=call.operation,
-            )
+            raise ReadError(f"the resource does not declare a property that {call.operation} needs.")
         request |= params
 
         key = repr((call.operation, request))
