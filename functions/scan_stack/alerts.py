@@ -13,7 +13,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.health.outage import track_outage
 from driftwarden.findings.model.facts import AccountRecord
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import locate_account_record
+from driftwarden.findings.storage.store import StoredRecord, locate_account_record
 from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.delivery import deliver, deliver_shared
@@ -67,7 +67,7 @@ def _request_fleet_delivery(context: ScanContext, history: FindingHistory, rules
 def _deliver_directly(
     context: ScanContext, scan: StoredScan, rules: RecordedRules
 ) -> DeliveryOutcome[FindingHistory]:
-    """Deliver the changes of the rule files, then the account's problem, and then the stack's alerts."""
+    """Deliver the changes of the rule files, then the stack's alerts, and then the account's problem."""
     event = context.event
     history = scan.history
     situation = Situation(now=format_timestamp(datetime.now(UTC)), is_run=event.is_full_listed_scan)
@@ -90,15 +90,21 @@ def _deliver_directly(
         deliver_shared(file.stored, shared_run, sender) for file in rule_files if file.stored
     ]
     account = None
-    account_outcomes = []
+    account_error = None
     if not event.fleet:
-        account_outcomes = _deliver_account(context, scan, situation.now, sender)
-        account = account_outcomes[-1].sender_record
+        account, account_error = _store_outage(context, scan)
     updates = list_updates(history.record, situation.now, history.record.owner, sender.topics)
     outcome = deliver(history, updates, situation, replace(sender, page=scan.report.location), account)
 
-    shared_outcomes += account_outcomes
-    outcome.has_failed |= any(shared.has_failed for shared in account_outcomes)
+    if account_error:
+        outcome.errors.append(log_error(account_error))
+    elif account:
+        # Last, because another scanner could fill this record with messages that delay the stack's own.
+        account_outcomes = _deliver_account(
+            account, situation.now, replace(sender, name=context.stack.account)
+        )
+        outcome.has_failed |= any(shared.has_failed for shared in account_outcomes)
+        shared_outcomes += account_outcomes
     report_missing_subscriber([*shared_outcomes, outcome], context.environment.deployment)
     for file in rule_files:
         outcome.errors.extend(file.errors)
@@ -107,21 +113,23 @@ def _deliver_directly(
     return outcome
 
 
-def _deliver_account(
-    context: ScanContext, scan: StoredScan, now: str, sender: SenderContext
-) -> list[DeliveryOutcome[AccountRecord]]:
-    """Apply a listed stack's scan to the outage of its account, and return the outcome of each delivery."""
+def _store_outage(
+    context: ScanContext, scan: StoredScan
+) -> tuple[StoredRecord[AccountRecord], PublishError | None]:
+    """Apply a listed stack's scan to the record that it shares, and return that with any error of S3."""
     role_arn = context.event.role_arn
     track = partial(
         track_outage, history=scan.history.record, document=scan.report.document, role_arn=role_arn
     )
-    stored, error = locate_account_record(context.bucket, context.stack, role_arn).store_facts(track)
-    if error:
-        return [DeliveryOutcome(sender_record=stored, errors=[log_error(error)])]
+    return locate_account_record(context.bucket, context.stack, role_arn).store_facts(track)
 
+
+def _deliver_account(
+    account: StoredRecord[AccountRecord], now: str, sender: SenderContext
+) -> list[DeliveryOutcome[AccountRecord]]:
+    """Deliver what is due in the shared record, and return the outcome of each delivery."""
     situation = Situation(now=now)
-    sender = replace(sender, name=context.stack.account)
-    first = deliver_shared(stored, situation, sender)
+    first = deliver_shared(account, situation, sender)
     if first.errors or not first.sent:
         return [first]
     # Other scanners leave their news to the one that is sending, and the next scan may be hours away.

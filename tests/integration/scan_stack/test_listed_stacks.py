@@ -157,6 +157,13 @@ class TestOutage:
         (page,) = stacks.account.pager.incidents.values()
         assert f"Failed so far: Search ({REGION}), Shop ({REGION})." in json.dumps(page)
 
+    def test_own_alert_does_not_wait_for_the_shared_messages(self, stacks: ListedStacks) -> None:
+        stacks.fail("Shop")
+        stacks.scan()
+        stacks.fail()
+        stacks.set_port("Shop", "Intruder")
+        assert list_kinds(stacks.scan()) == ["drift new", "account resolved"]
+
     def test_denial_is_the_problem_of_one_stack(self, stacks: ListedStacks) -> None:
         stacks.fail("Search", "Shop", error=build_client_error("AccessDenied"))
         assert list_kinds(stacks.scan()) == ["failed new", "failed new"]
