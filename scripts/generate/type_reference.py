@@ -61,7 +61,7 @@ What AWS attaches is recognized by a name or tag, such as `FMManagedWebACL`. An 
 ## Properties that are not reverted
 
 This list covers the types that are read through their own API. A revert of any type also
-[refuses](../explanation/reverts.md#what-cannot-be-reverted) some updates.
+[refuses](../guides/revert.md#what-cannot-be-reverted) some updates.
 
 {refused}
 

@@ -133,7 +133,7 @@ def test_links_resolve(page: Path) -> None:
 
 def test_index_lists_every_page() -> None:
     listed = {path for path, _ in list_links(DOCS / "README.md")}
-    assert set(DOCS.rglob("*.md")) - listed == {DOCS / "README.md"}
+    assert set(DOCS.rglob("*.md")) - {*listed, DOCS / "README.md"} == set()
 
 
 def test_pages_that_the_code_names_exist() -> None:

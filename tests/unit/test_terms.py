@@ -1,4 +1,4 @@
-"""Messages and help use the words of the glossary, and the code has one name for each thing."""
+"""Messages and help use the terms of the documentation, and the code has one name for each thing."""
 
 from __future__ import annotations
 

@@ -234,7 +234,7 @@ def test_guides_pause_works_for_a_listed_stack(
     monkeypatch: pytest.MonkeyPatch, create: type[WatchedStack]
 ) -> None:
     monkeypatch.setenv("CONTROL_BUCKET", "control")
-    guide = (ROOT / "docs/guides/everyday-tasks.md").read_text().partition("## Pause alerts")[2]
+    guide = (ROOT / "docs/guides/ignore-rules.md").read_text().partition("## Pause alerts")[2]
     rule = guide.partition("```toml\n")[2].partition("```")[0]
     stack = create(monkeypatch)
     stack.scan()
