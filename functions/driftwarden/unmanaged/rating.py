@@ -26,7 +26,7 @@ from driftwarden.core.model import (
     StateOrigin,
 )
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
-from driftwarden.findings.model.edits import CLOUDFORMATION_TOOL
+from driftwarden.findings.model.edits import CLOUDFORMATION_TOOL, SDK_TOOL
 from driftwarden.findings.model.finding import FindingEnd, FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.rating import DifferenceRater
@@ -126,8 +126,9 @@ def _list_differences(
 
 def _may_have_unknown_secrets(resource: UnmanagedResource) -> bool:
     """Return whether only a former or an unchecked stack could say which of its values are secret."""
-    is_from_stack = resource.creator is not None and resource.creator.tool == CLOUDFORMATION_TOOL
-    return resource.has_secrets or (resource.may_be_in_stack and is_from_stack)
+    creator = resource.creator
+    may_be_deployed = creator is not None and creator.tool in (CLOUDFORMATION_TOOL, SDK_TOOL)
+    return resource.has_secrets or (resource.may_be_in_stack and may_be_deployed)
 
 
 def was_read(resource: ResourceResult) -> bool:

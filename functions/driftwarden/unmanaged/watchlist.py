@@ -56,7 +56,7 @@ class UnmanagedResource(LenientModel):
         since: When it was created, or left its stack.
         creator: None unless event history showed the creation.
         former_stack: The name of the stack that left it behind, or "".
-        has_secrets: Whether that stack gave it a secret.
+        has_secrets: Whether that stack had a secret.
         is_rated: Whether a scan has read it.
         may_be_in_stack: No search has covered every stack that could have it.
     """

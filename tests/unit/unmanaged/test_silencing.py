@@ -16,6 +16,7 @@ from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.tool_estate import build_policy, build_queue, build_role
 from tests.support.memory.unmanaged import CLOUDFORMATION, MALLORY, PLACEHOLDER, CreationFleet
+from tests.support.scan.cloudtrail_records import build_record
 
 __all__ = ["memory_environment"]
 
@@ -85,6 +86,26 @@ def test_retained_resource_alerts_without_the_secret_of_its_stack(
     assert (SECRET in str([alert, fleet.account.objects])) == is_shown
 
 
+def test_retained_resource_alerts_without_a_secret_that_another_resource_declared(
+    fleet: CreationFleet,
+) -> None:
+    fleet.account.add(build_role("vendor", build_trust(SECRET)))
+    fleet.account.add(build_role("auditor", build_trust(SECRET)))
+    resources = {
+        "Role": build_role("vendor", build_trust(SECRET)),
+        "Other": build_role("auditor", build_trust({"Ref": "Team"})),
+    }
+    stack = fleet.account.api.deploy("Vendor", resources, parameters={"Team": "****"})
+    stack.template["Resources"]["Role"]["DeletionPolicy"] = "Retain"
+    fleet.run_hours(1)
+    stack.set_status("DELETE_COMPLETE")
+
+    (alert,) = fleet.run_hours(4)
+
+    assert "an untrusted AWS account was added (Role-vendor)" in alert["subject"]
+    assert SECRET not in str([alert, fleet.account.objects])
+
+
 class TestUncheckedStack:
     @pytest.mark.parametrize("block", [deny_state_bucket, corrupt_state, start_endless_deploy])
     def test_each_resource_waits_for_one_more_run(
@@ -113,6 +134,19 @@ class TestUncheckedStack:
         assert "an untrusted AWS account was added (Role-vendor)" in alert["subject"]
         assert (SECRET in json.dumps(alert)) == is_shown
         assert any(SECRET.encode() in body for body in fleet.account.objects.values()) == is_shown
+
+    def test_values_are_masked_if_cdkd_may_have_created_the_resource(
+        self, fleet: CreationFleet, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        corrupt_state(fleet, monkeypatch)
+        fleet.account.add(build_role("vendor", build_trust(SECRET)))
+        record = build_record("iam", "CreateRole", {"roleName": "vendor"}, {"role": {"roleName": "vendor"}})
+        fleet.log_write(record | {"userIdentity": MALLORY, "userAgent": "aws-sdk-js/3.900.0 lang/js"})
+
+        (alert,) = fleet.run_hours(4)
+
+        assert "an untrusted AWS account was added (Role-vendor)" in alert["subject"]
+        assert SECRET not in str([alert, fleet.account.objects])
 
     def test_finding_ends_when_its_stack_can_be_read(self, fleet: CreationFleet) -> None:
         fleet.deploy_with_cdkd("Jobs", Role=fleet.create_admin_role("worker"))

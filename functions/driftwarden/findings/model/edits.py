@@ -11,6 +11,8 @@ from driftwarden.reports.records import Record
 
 CLOUDFORMATION_TOOL: Final = "CloudFormation"
 """The `Writer.tool` of a request that CloudFormation made for its caller."""
+SDK_TOOL: Final = "an AWS SDK"
+"""The `Writer.tool` of a program that names only its SDK. cdkd uses the SDK for JavaScript."""
 
 
 class AuthorState(StrEnum):

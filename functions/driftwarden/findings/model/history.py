@@ -43,7 +43,7 @@ class RetainedResource(LenientModel):
 
     Attributes:
         has_policy: Its `DeletionPolicy` retains it. Otherwise its deletion failed, and a retry can skip it.
-        has_secrets: Its declaration has a NoEcho value or a dynamic reference.
+        has_secrets: Its stack has a NoEcho value or a dynamic reference.
         left_at: When a scan found that it had left the stack, or "".
     """
 

@@ -53,6 +53,8 @@ def describe_retained(history: FindingHistory) -> str:
 
 
 def _iter_retained(inputs: ScanInputs) -> Iterator[RetainedResource]:
+    # Any resource counts, because a separate policy can give its secret to a retained role.
+    has_secrets = any(map(may_contain_secrets, inputs.records.values()))
     for record in inputs.records.values():
         if record.physical_id and (record.is_retained or record.logical_id in inputs.undeleted):
             yield RetainedResource(
@@ -60,5 +62,5 @@ def _iter_retained(inputs: ScanInputs) -> Iterator[RetainedResource]:
                 type=record.resource_type,
                 physical_id=inputs.redactor.sanitize_text(mask_physical_id(record, inputs.records)),
                 has_policy=record.is_retained,
-                has_secrets=may_contain_secrets(record),
+                has_secrets=has_secrets,
             )
