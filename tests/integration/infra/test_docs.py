@@ -17,9 +17,8 @@ from infra.approval.definitions import (
 from tests.support.paths import ROOT
 
 ARCHITECTURE: Final = (ROOT / "docs/contributing/architecture.md").read_text(encoding="utf-8")
-ATTACKS_PAGE: Final = (ROOT / "docs/reference/attacks.md").read_text(encoding="utf-8")
 DIAGRAM: Final = ARCHITECTURE.partition("stateDiagram-v2")[2].partition("```")[0]
-ATTACKS: Final = re.findall(r"^\| .* \| `(test_\w+)` \|$", ATTACKS_PAGE, re.MULTILINE)
+ATTACKS: Final = re.findall(r"^\| .* \| `(test_\w+)` \|$", ARCHITECTURE, re.MULTILINE)
 ARROWS: Final = re.findall(r"^ +(\S+) --> (\S+?):?(?: .*)?$", DIAGRAM, re.MULTILINE)
 
 

@@ -1,4 +1,4 @@
-"""Each attack technique in the security guide is detected with the published severity.
+"""Each attack technique in the severity reference is detected with the published severity.
 
 Property edits are scanned here. Additions refer to the cases that `test_children.py` runs on the emulator.
 """
@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 from tests.support.reverts.additions import CASES
 from tests.support.scanners import make_record, scan_offline
 
-GUIDE = (ROOT / "docs/reference/attacks.md").read_text(encoding="utf-8")
+GUIDE = (ROOT / "docs/reference/severity-rules.md").read_text(encoding="utf-8")
 PUBLISHED = dict(re.findall(r"^\| ([^|]+) \| [^|]+ \| (critical|high) \|$", GUIDE, re.MULTILINE))
 
 
