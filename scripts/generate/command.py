@@ -23,7 +23,6 @@ GENERATORS: Final = (
     "iam_access_levels",
     "read_patterns",
     "cli_reference",
-    "template_reference",
     "rule_reference",
     "role_reference",
     "config_reference",

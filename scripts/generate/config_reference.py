@@ -5,26 +5,70 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from pydantic import BaseModel
 
 from infra.config.common import CommonSettings
 from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
 
-TARGET = Path(__file__).resolve().parents[2] / "docs/reference/configuration.md"
-INTRODUCTION = """# Configuration reference
+TARGET: Final = Path(__file__).resolve().parents[2] / "docs/reference/configuration.md"
+INTRODUCTION: Final = """\
+# Settings and parameters
 
-<!-- Generated from infra/config by `make schemas`. -->
+<!-- Generated from infra/config and infra/template by `make schemas`. Do not edit. -->
 
-`make deploy` reads `infra/watched-stacks.toml`, or the file named by `CONFIG=`. `driftwarden init` writes a
-minimal one. See [infra/examples](../../infra/examples) for larger files."""
-TABLES: dict[str, type[BaseModel]] = {
-    "Common settings": CommonSettings,
+`make deploy` reads its settings from `infra/watched-stacks.toml`, or from the file that `CONFIG=` names.
+`driftwarden init` writes a minimal one, and [infra/examples](../../infra/examples) has larger ones.
+If you installed with `make install`, you have no such file, and set [parameters](#the-single-template).
+"""
+MAIN_EXAMPLE: Final = """\
+A setting whose table is "any" works in each `[[stacks]]` or `[[fleets]]` table. In `[defaults]`, it applies
+to all of them. This file uses all ten settings:
+
+```toml
+[defaults]                # The whole deployment
+alert_subscriptions = ["ops@example.com"]
+urgent_subscriptions = ["pager@example.com"]
+schedule = "rate(30 minutes)"
+
+[[stacks]]                # One listed stack, with a scanner function, role and schedule of its own
+name = "Shop"
+region = "eu-west-1"
+source = "cloudformation"
+revert = true
+secrets = ["arn:aws:secretsmanager:eu-west-1:111122223333:secret:shop/*"]
+
+[[fleets]]                # Stacks that are discovered on every run, and share one scanner function
+name = "teams"
+include = ["Team*"]
+regions = ["eu-*"]
+```
+"""
+MAIN_SECTION: Final = "The ten main settings"
+SECTIONS: Final = {
+    MAIN_SECTION: "alert_subscriptions urgent_subscriptions schedule revert secrets name region source"
+    " include regions",
+    "Scans": "timezone watch_events undeclared unmanaged_resources max_concurrency",
+    "Alerts and integrations": "alert_owners owner owners owner_tag security_hub event_bus",
+    "Access for scans": "secret_kms_key_arns asset_buckets extra_read_actions resource_types",
+    "Approvals": "approval_subscriptions approval_timeout approvers approvals four_eyes personal_identities",
+    "Access for reverts": "extra_write_actions pass_roles pass_roles_to revert_sources",
+    "Several accounts": "organization_id units revert_units role_arns role_arn revert_role_arn external_id"
+    " forward_events",
+    "Monitoring": "alarm_subscriptions heartbeat_url metrics",
+    "Retention": "report_retention_days object_lock log_retention_days",
+    "The deployment's resources": "deployment memory_size tags permissions_boundary",
+    "cdkd": "state_bucket state_prefix state_kms_key_arn",
+}
+"""The settings under each heading, separated by spaces. `render_settings` fails if one is missing."""
+TABLES: Final[dict[str, type[BaseModel]]] = {
+    "any": CommonSettings,
     "`[defaults]`": DeploymentDefaults,
     "`[[stacks]]`": WatchedStack,
     "`[[fleets]]`": ScheduledFleet,
 }
+HEADER: Final = "| Setting | Table | Default | Description | Value |\n| --- | --- | --- | --- | --- |"
 
 
 def describe_value(schema: dict[str, Any], definitions: dict[str, Any]) -> str:
@@ -60,9 +104,8 @@ def find_definition(schema: dict[str, Any], definitions: dict[str, Any]) -> dict
     return dict(definitions.get(name, {}))
 
 
-def render_table(header: str, model: type[BaseModel]) -> Iterator[str]:
-    yield f"\n## {header}\n\n{model.__doc__}\n"
-    yield "| Setting | Default | Description | Value |\n| --- | --- | --- | --- |"
+def iter_rows(table: str, model: type[BaseModel]) -> Iterator[tuple[str, str]]:
+    """Yield the name and the Markdown row of each setting that belongs to this table."""
     document = model.model_json_schema()
     for name, field in document["properties"].items():
         if name in CommonSettings.model_fields and model is not CommonSettings:
@@ -74,13 +117,31 @@ def render_table(header: str, model: type[BaseModel]) -> Iterator[str]:
             raise SystemExit(f"{model.__name__}.{name} needs a docstring")
         text = " ".join(schema["description"].split())
         value = describe_value(schema, document.get("$defs", {}))
-        yield f"| `{name}` | {describe_default(schema)} | {text} | {value} |"
+        yield name, f"| `{name}` | {table} | {describe_default(schema)} | {text} | {value} |"
 
 
-def render_page() -> str:
-    lines = [line for header, model in TABLES.items() for line in render_table(header, model)]
-    return "\n".join([INTRODUCTION, *lines, ""])
+def render_settings() -> str:
+    """Return the part of the page that describes the configuration file."""
+    rows: dict[str, list[str]] = {}
+    for table, model in TABLES.items():
+        for name, row in iter_rows(table, model):
+            rows.setdefault(name, []).append(row)
+
+    lines = [INTRODUCTION]
+    for title, names in SECTIONS.items():
+        lines += [f"## {title}\n", HEADER]
+        for name in names.split():
+            lines += rows.pop(name)
+        lines.append("")
+        if title == MAIN_SECTION:
+            lines.append(MAIN_EXAMPLE)
+    if rows:
+        raise SystemExit(f"Add {', '.join(rows)} to SECTIONS in {__file__}.")
+    return "\n".join(lines)
 
 
 def generate() -> dict[Path, bytes]:
-    return {TARGET: render_page().encode()}
+    # Imported here, because it starts the CDK, which the settings do not need.
+    from scripts.generate.template_reference import render_template
+
+    return {TARGET: f"{render_settings()}\n{render_template()}".encode()}

@@ -1,22 +1,19 @@
-"""Generate docs/reference/single-template.md."""
+"""Describe the single template in docs/reference/configuration.md."""
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any, Final
 
 from infra.assets.bundling import LAMBDA_TARGET
 from infra.template.build import build_template
 
-TARGET: Final = Path(__file__).resolve().parents[2] / "docs" / "reference" / "single-template.md"
-PAGE: Final = """# Single template reference
+SECTION: Final = """\
+## The single template
 
-<!-- Generated from infra/template by `make schemas`. -->
+`make install` deploys one CloudFormation template, which `make template` builds. Its stack is a deployment
+that watches all stacks of your account.
 
-`make template` builds one CloudFormation template. Its stack is a deployment that watches all stacks of your
-account.
-
-## Parameters
+### Parameters
 
 Pass parameters to `make install`. Write lists without spaces:
 
@@ -28,7 +25,7 @@ make install EMAIL=ops@example.com PARAMETERS="Regions=eu-west-1,us-east-1 Allow
 | --- | --- | --- |
 {parameters}
 
-## Outputs
+### Outputs
 
 To print an output:
 
@@ -63,15 +60,11 @@ def render_output(name: str, output: dict[str, Any]) -> str:
     return f"| `{name}` | {description} |"
 
 
-def render_page(template: dict[str, Any]) -> str:
-    """Return the page for a template. It lists only the outputs that have a description."""
+def render_template() -> str:
+    """Return the section about the template. It lists only the outputs that have a description."""
+    template = build_template(LAMBDA_TARGET)
     outputs = sorted(template["Outputs"].items())
-    return PAGE.format(
+    return SECTION.format(
         parameters="\n".join(render_parameter(*item) for item in template["Parameters"].items()),
         outputs="\n".join(render_output(name, item) for name, item in outputs if "Description" in item),
     )
-
-
-def generate() -> dict[Path, bytes]:
-    template = build_template(LAMBDA_TARGET)
-    return {TARGET: render_page(template).encode()}

@@ -64,8 +64,8 @@ def iter_texts() -> Iterator[tuple[str, str]]:
             yield from ((path.name, text) for text in iter_messages(source))
     for path in ROOT.glob("functions/**/*.j2"):
         yield from ((path.name, line) for line in path.read_text(encoding="utf-8").splitlines())
-    for generator in (cli_reference, config_reference):
-        yield from ((generator.TARGET.name, line) for line in generator.render_page().splitlines())
+    yield from (("help", line) for line in cli_reference.render_page().splitlines())
+    yield from (("settings", line) for line in config_reference.render_settings().splitlines())
 
 
 def test_no_message_has_a_retired_term() -> None:
