@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING, Any
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.error_codes import format_aws_error
-from driftwarden.core.errors import DriftwardenError, GateError
-from driftwarden.core.formatting.names import truncate_list
+from driftwarden.core.errors import DriftwardenError, GateError, UsageError
+from driftwarden.core.formatting.names import format_untrusted, truncate_list
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId, StackState
+from driftwarden.findings.storage.store import load_history
 from driftwarden.gate.documents import Verification, VerificationStatus
 from driftwarden.gate.execution_verifier import VERIFY_STATE
 from driftwarden.gate.masked_values import hash_masked_values
@@ -77,6 +78,8 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     if isinstance(scan.scanner.resolver, LiveResolver):
         scan.scanner.resolver.register_stack_secrets(scan.scanner.state)
 
+    if isinstance(request, FindingsRequest):
+        _refuse_ended_findings(environment, stack_id, request.findings, scan)
     scope = _resolve_scope(request, scan)
     full_plan = stack.create_plan(limit_scan(scan, scope))
     content = limit_plan(full_plan, scope)
@@ -114,6 +117,23 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     review = _build_stored_review(environment, content)
     review["reason"] = stack.redactor.redact_text(request.reason)
     return {**response, "review": review, **_find_next_run(stack.ref.name, plan.plan_id, environment)}
+
+
+def _refuse_ended_findings(
+    environment: GateEnvironment, stack: StackId, ids: list[str], scan: StackScanDetails
+) -> None:
+    """Raise UsageError, with the time and the reason, for a finding that only the history still has."""
+    missing = set(ids).difference(finding.id for finding in scan.report.findings)
+    if not missing:
+        return
+    tracked = load_history(environment.bucket, stack).record.findings_by_id
+    for finding_id in sorted(missing.intersection(tracked)):
+        finding = tracked[finding_id]
+        if finding.end_reason and not finding.suppression:
+            raise UsageError(
+                f"The finding {finding_id} is no longer open. It was {finding.state} at "
+                f"{finding.timeline.since}: {format_untrusted(finding.end_reason)}."
+            )
 
 
 def _resolve_scope(request: RevertRequest | FindingsRequest, scan: StackScanDetails) -> PlanScope:

@@ -16,7 +16,7 @@ _CDKD_SECTION: Final = {"If you use cdkd": ("--source", "--state-bucket", "--sta
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "What to scan": ("--all", "--stack-region", "--only"),
     "What the deploy passes": ("--parameters", "--tags", "--change-set"),
-    "Which file to change": ("--template", "--write", "--confirm"),
+    "Which file to change": ("--template", "--write"),
     "What counts as drift": ("--undeclared", "--fail-on", "--ignore-file"),
     "Output": ("--json", "--format", "--output", "--verbose"),
     "Accept or revert": (

@@ -43,12 +43,14 @@ class ManagingTool:
     Attributes:
         prefixes: How the names of its stacks start, separated by spaces.
         advice: What to do instead of a revert, without final punctuation.
+        is_bootstrap: Its stacks only prepare an account for deploys, so few users list them.
     """
 
     name: str
     prefixes: str
     advice: str
     routine: tuple[RoutineChange, ...] = ()
+    is_bootstrap: bool = False
 
     @property
     def note(self) -> str:
@@ -112,8 +114,10 @@ TOOLS: Final = (
     ManagingTool("Service Catalog", "SC-", "Ask the product's owner to update the provisioned product"),
     ManagingTool("AWS Config", "awsconfigconforms-", "Update or recreate the conformance pack"),
     ManagingTool("Amazon DataZone", "DataZone-", "Ask the domain's administrator to repair the environment"),
-    ManagingTool("the CDK CLI", "CDKToolkit", f"{_BY_HAND}, or bootstrap with a custom template"),
-    ManagingTool("the SAM CLI", "aws-sam-cli-managed-", _BY_HAND),
+    ManagingTool(
+        "the CDK CLI", "CDKToolkit", f"{_BY_HAND}, or bootstrap with a custom template", is_bootstrap=True
+    ),
+    ManagingTool("the SAM CLI", "aws-sam-cli-managed-", _BY_HAND, is_bootstrap=True),
     ManagingTool("AWS Amplify", "amplify-", f"{_BY_HAND}, but keep the trust policies that Amplify wrote"),
     ManagingTool("the ECS console", "ECS-Console-V2- Infra-ECS-Cluster-", f"{_BY_HAND} there", _ECS_CHANGES),
     ManagingTool("Elastic Beanstalk", "awseb-", "Reconfigure or rebuild the environment", _BEANSTALK_CHANGES),
@@ -127,3 +131,9 @@ def find_managing_tool(ref: StackRef) -> ManagingTool | None:
     if ref.source != SourceKind.CLOUDFORMATION:
         return None
     return next((tool for tool in TOOLS if ref.name.startswith(tuple(tool.prefixes.split()))), None)
+
+
+def is_bootstrap_stack(ref: StackRef) -> bool:
+    """Return whether the CDK CLI or the SAM CLI created the stack for its own use, as with `CDKToolkit`."""
+    tool = find_managing_tool(ref)
+    return tool is not None and tool.is_bootstrap

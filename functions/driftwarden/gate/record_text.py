@@ -91,7 +91,7 @@ def _render_run(record: PlanRecord) -> Iterator[str]:
     if not record.number:
         yield "Approval was not requested for this plan."
         return
-    yield f"Run {record.number}: {record.status} ({record.execution})"
+    yield f"Run {record.number}: {_describe_status(record)} ({record.execution})"
     failure = record.failure
     if record.outcome and record.outcome.error:
         failure = record.outcome.error
@@ -104,6 +104,17 @@ def _render_run(record: PlanRecord) -> Iterator[str]:
         yield f"  {escape_controls(record.decision.reason)}"
     if record.outcome:
         yield from _render_outcome(record.outcome)
+
+
+def _describe_status(record: PlanRecord) -> str:
+    """Say what a run is doing. Step Functions calls it RUNNING both before and after the decision."""
+    if record.status != "RUNNING":
+        return record.status
+    if record.outcome or (record.decision and record.decision.decision != "approve"):
+        return "ending"
+    if record.decision:
+        return "approved, and in progress"
+    return "waiting for approval"
 
 
 def _render_outcome(outcome: RunOutcome) -> Iterator[str]:

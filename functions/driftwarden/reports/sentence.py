@@ -148,6 +148,24 @@ def remove_details(sentence: str) -> str:
     return sentence.partition(" (")[0]
 
 
+def find_further_reason(sentence: str, rule: str, reason: str) -> str:
+    """Return what a severity's reason adds to a finding's sentence, or "", so that a page says it once.
+
+    For example, `versioning is disabled: overwritten data is lost` adds `overwritten data is lost` to a
+    sentence that starts with `versioning is disabled`.
+    """
+    clause = _END_OF_CLAUSE.split(reason)[0]
+    consequence = _format_reason(rule, reason) or clause
+    is_port = rule in _PUBLIC_PORT_RULES and "open to the internet" in sentence
+    is_deletion = clause.endswith(" was deleted") and sentence.endswith(" was deleted")
+    if not (consequence in sentence or is_port or is_deletion):
+        return reason
+    rest = reason.removeprefix(clause).lstrip(";: ")
+    if rest.startswith("("):
+        return rest[1:].replace(")", "", 1)
+    return rest
+
+
 def _format_reason(rule: str, reason: str) -> str:
     """Return the first clause of a severity's reason as a sentence, or "" if the change says more."""
     clause = _END_OF_CLAUSE.split(reason)[0]

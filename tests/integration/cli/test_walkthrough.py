@@ -141,6 +141,14 @@ def test_keep_shows_the_diff_before_it_writes(edited: Account, tmp_path: Path) -
     assert get_summary(result).startswith("Done: 1 kept")
 
 
+def test_keep_asks_for_the_template_of_a_stack_once(edited: Account, tmp_path: Path) -> None:
+    file = tmp_path / "template.yaml"
+    file.write_text(TEMPLATE)
+    result = walk(DRIFT, "k", str(file), "y", "k", "y")
+    assert (result.out.count("Template file"), "team" in file.read_text()) == (1, True)
+    assert get_summary(result).startswith("Done: 2 kept")
+
+
 def test_details_return_to_the_same_finding(watched: Account) -> None:
     result = walk(STATUS, "d", "q")
     assert "console: https://" in result.out

@@ -112,6 +112,16 @@ class TestFindings:
             gate.plan(**selection)
         assert (gate.list_documents("plans"), gate.harness.alerts()) == ([], [])
 
+    def test_reverted_finding_is_refused_with_its_end_until_it_is_edited_again(
+        self, gate: GateHarness
+    ) -> None:
+        edit_and_scan(gate, 120)
+        approve_and_execute(gate)
+        with pytest.raises(UsageError, match=r"no longer open. It was reverted at 20\S+: a revert restored"):
+            gate.plan(findings=[get_id("Orders")])
+        gate.drift(seconds=90)
+        assert gate.plan(findings=[get_id("Orders")])["outcome"] == "planned"
+
     def test_ignored_finding_is_refused(self, drifted_gate: GateHarness) -> None:
         rule = '[[ignore]]\nlogical_id = "Orders"\npath = "DelaySeconds"\nreason = "trial"\n'
         drifted_gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)

@@ -25,6 +25,7 @@ from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import TemplateResolver
 from tests.support.cli.printed_commands import find_command
 from tests.support.cli.runner import CliResult
+from tests.support.cli.terminal import invoke_on_terminal
 from tests.support.cloudformation.account import Account
 from tests.support.cloudformation.fake import NESTED, FakeStack
 
@@ -126,6 +127,34 @@ def shop(account: Account, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> S
     return shop
 
 
+@pytest.mark.parametrize(
+    ("options", "answers", "timeout"),
+    [([], ["n"], 30), ([], ["y"], 90), (["--yes"], [], 90), (["--json"], ["n"], 30), (["--json"], ["y"], 90)],
+)
+def test_write_asks_in_a_terminal_after_the_diff(
+    shop: Shop, options: list[str], answers: list[str], timeout: int
+) -> None:
+    shop.deploy(queue("VisibilityTimeout: 30"))
+    shop.edit("Jobs", {"VisibilityTimeout": 90})
+    result = invoke_on_terminal(["keep", "Shop", "--template", str(FILE), "--write", *options], answers)
+    assert "+      VisibilityTimeout: 90" in result.out.partition("[y/N]")[0]
+    assert (result.status, f"VisibilityTimeout: {timeout}" in FILE.read_text()) == (0, True)
+    assert ('"written": true' in result.out) == (options == ["--json"] and timeout == 90)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "advice"),
+    [
+        ("Shop shop.yaml", "keep Shop --template shop.yaml"),
+        ("shop.json Shop", "keep Shop --template shop.json"),
+        ("Shop Jobs:DelaySeconds", "keep Shop --only Jobs:DelaySeconds"),
+    ],
+)
+def test_second_argument_gets_the_option_that_it_needs(account: Account, arguments: str, advice: str) -> None:
+    result = account.run("keep", *arguments.split())
+    assert (result.status, advice in result.err) == (1, True)
+
+
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le"])
 def test_diff_is_printed_and_written_only_on_request(account: Account, tmp_path: Path, encoding: str) -> None:
     text = f"\ufeffResources:\n{queue('VisibilityTimeout: 30')}".rstrip().replace("\n", "\r\n")
@@ -134,7 +163,7 @@ def test_diff_is_printed_and_written_only_on_request(account: Account, tmp_path:
     account.deploy_queue()
     account.set_timeout(90)
     command = find_command(account.run("explain", "Shop", "Jobs").out, "keep")
-    command[command.index(str(FILE))] = str(file)
+    command[command.index("FILE")] = str(file)
 
     assert "+      VisibilityTimeout: 90\n\\ No newline" in account.run(*command).out
     assert file.read_bytes().decode(encoding) == text

@@ -80,8 +80,16 @@ def test_harmless_resource_is_one_low_finding_without_an_alert(
     assert [finding.revisions.number for finding in fleet.history.findings] == [1, 1]
     status = run_status()
     assert "Queue-jobs" in status
-    assert "0 open finding(s) in 0 of 1 stack(s)" in status
+    assert status.endswith("\n2 open finding(s): 0 in 0 of 1 stack(s), and 2 in no stack.\n")
+    assert "2 open finding(s) in resources that belong to no stack." in run_status("no_stack")
+    assert "2 open findings: 0 in 0 of " in run_status("--format", "html")
     assert run("drift", "--all", "--source", "cloudformation").status == 0
+
+
+@pytest.mark.parametrize("name", ["no_stack", "123456789012/no_stack"])
+def test_placeholder_stack_can_be_named_while_nothing_is_listed(fleet: CreationFleet, name: str) -> None:
+    assert run_status(name).startswith("No open finding is about a resource that belongs to no stack.")
+    assert run("history", name).status == 0
 
 
 def test_every_scan_repeats_no_harmless_resource(fleet: CreationFleet) -> None:

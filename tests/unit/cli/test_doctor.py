@@ -313,6 +313,15 @@ def test_lists_unwatched_stacks_of_both_sources(run: CliRunner) -> None:
     assert expected in run("doctor").out
 
 
+def test_bootstrap_stacks_are_no_warning(run: CliRunner) -> None:
+    deploy()
+    create_stack("CDKToolkit")
+    create_stack("aws-sam-cli-managed-default")
+    assert "OK    stacks not watched" in run("doctor").out
+    create_stack("eksctl-shop")
+    assert "WARN  stacks not watched: eksctl-shop" in run("doctor").out
+
+
 def test_excluded_stack_is_no_warning(run: CliRunner) -> None:
     deploy()
     put_state("Preview", {})

@@ -65,6 +65,20 @@ def test_line_appears_only_with_its_fact(fields: dict[str, Any], text: str) -> N
 
 
 @table(
+    "fields, status",
+    {
+        "no decision": ({}, "waiting for approval"),
+        "approved": ({"decision": make_decision()}, "approved, and in progress"),
+        "rejected": ({"decision": make_decision(decision="reject")}, "ending"),
+        "outcome": ({"outcome": make_outcome()}, "ending"),
+        "stopped": ({"status": "ABORTED"}, "ABORTED"),
+    },
+)
+def test_status_says_what_the_run_is_doing(fields: dict[str, Any], status: str) -> None:
+    assert f"Run 1: {status} (run)" in render(**fields)
+
+
+@table(
     "fields, text",
     {
         "error": ({"error": "denied"}, "Cause: denied"),

@@ -15,7 +15,12 @@ from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
 from driftwarden.core.redacted import RedactedPath
-from driftwarden.reports.sentence import remove_details, summarize_finding, summarize_path
+from driftwarden.reports.sentence import (
+    find_further_reason,
+    remove_details,
+    summarize_finding,
+    summarize_path,
+)
 
 
 def make_finding(name: str, path: Any, expected: Any = ABSENT, live: Any = ABSENT, **more: Any) -> Finding:
@@ -143,3 +148,21 @@ def test_every_rule_gives_a_short_sentence() -> None:
     for rule in RULES:
         sentence = remove_details(summarize_path("AWS::A::B", ("Name",), rule.id, rule.reason))
         assert re.fullmatch(r"[\w ,'/-]{10,70}", sentence), rule.id
+
+
+@pytest.mark.parametrize(
+    ("sentence", "rule", "reason", "further"),
+    [
+        ("Timeout changed from 3 to 9", "B-TUNE", "a limit changed", "a limit changed"),
+        ("the database is public (A changed)", "P-DB", "the database is public", ""),
+        ("versioning is disabled", "D-VER", "versioning is disabled: data is lost", "data is lost"),
+        ("a restriction was removed", "A-X", "a restriction was removed (a risk)", "a risk"),
+        ("port 22 is open to the internet", "P-SG-ADMIN", "admin port open to the internet", ""),
+        ("the queue was deleted", "G3", "the resource was deleted", ""),
+        ("the trail was deleted", "L-TRAIL", "nothing is logged", "nothing is logged"),
+    ],
+)
+def test_further_reason_omits_what_the_sentence_says(
+    sentence: str, rule: str, reason: str, further: str
+) -> None:
+    assert find_further_reason(sentence, rule, reason) == further

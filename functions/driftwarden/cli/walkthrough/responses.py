@@ -115,7 +115,7 @@ def _format_request(gate: str, finding: Finding, reason: str) -> str:
 def _format_keep(commands: StackCommands, finding: Finding, template: str) -> str:
     arguments: tuple[str, ...] = ()
     if template:
-        arguments = ("--template", os.path.expanduser(template), "--confirm")  # noqa: PTH111 - Path raises for an unknown user
+        arguments = ("--template", os.path.expanduser(template), "--write")  # noqa: PTH111 - Path raises for an unknown user
     return _add_options(commands.format_keep(finding, *arguments), "ignore_file")
 
 

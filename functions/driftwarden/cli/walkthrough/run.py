@@ -19,6 +19,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import StackId
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.text import SEVERITY_STYLES, format_finding
 
@@ -49,6 +50,8 @@ class _WalkThrough:
         self._completed: dict[str, Choice] = {}
         self._incomplete: set[str] = set()
         """The findings whose command was confirmed, and then failed or was interrupted."""
+        self._templates: dict[StackId, str] = {}
+        """The template file of each stack into which a value was kept."""
 
     def run(self) -> None:
         try:
@@ -102,7 +105,9 @@ class _WalkThrough:
 
     def _run_response(self, item: Item, choice: Choice, response: Response) -> None:
         answer = ""
-        if response.question:
+        if choice is Choice.KEEP:
+            answer = self._templates.get(item.stack, "")
+        if response.question and not answer:
             answer = self._ask(f"{response.question} (empty to go back):")
             if not answer:
                 return
@@ -122,6 +127,8 @@ class _WalkThrough:
         finally:
             if self._invocation.confirmations > confirmations:
                 self._record(item, choice, status)
+        if self._completed.get(item.id) is Choice.KEEP:
+            self._templates[item.stack] = answer
 
     def _record(self, item: Item, choice: Choice, status: int | None) -> None:
         if status == SUCCESS:

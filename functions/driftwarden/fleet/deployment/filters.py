@@ -19,6 +19,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -48,7 +49,7 @@ class StackFilter:
                     known_ids.update(load_supported_history(bucket, stack).record.findings_by_id)
                 complete_id(query.name, known_ids)
                 continue
-            if self._list_named_stacks(query):
+            if query.name == UNMANAGED_STACK or self._list_named_stacks(query):
                 continue
             if not any(contains_construct(query.name, path) for path in paths.values()):
                 raise UsageError(query.describe_unknown(self._known))
@@ -65,6 +66,8 @@ class StackFilter:
             return found
         if is_construct_path(query.name):  # A stack with an explicit name can have any construct path.
             return list(filter(query.allows, self._known))
+        if query.name == UNMANAGED_STACK:  # It is known only while it has findings.
+            return []
         raise UsageError(query.describe_unknown(self._known))
 
     def _list_named_stacks(self, query: StackQuery) -> list[StackId]:

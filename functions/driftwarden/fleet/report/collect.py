@@ -111,15 +111,15 @@ class StoredResults:
         if stack not in self._entries:
             return build_unscanned_row(stack, "The stack has no scan report yet.")
         try:
-            history = self._load_history(stack)
+            history = self.load_history(stack)
         except PublishError as error:
             return build_unscanned_row(stack, str(error))
         if not history.updated_at:
             return build_unscanned_row(stack, "The stack's report and finding history are unreadable.")
         return build_row(history).model_copy(update={"etags": self._get_etags(stack)})
 
-    def _load_history(self, stack: StackId) -> FindingHistory:
-        """Load the history, and the latest report only if it has something that the history lacks."""
+    def load_history(self, stack: StackId) -> FindingHistory:
+        """Load the history of a stack in `modified`, and apply the latest report if the history lacks it."""
         history = load_supported_history(self._reports, stack).record
         is_recent = self.modified[stack] - self._get_history_entry(stack)["LastModified"] <= _PUBLISH_TIME
         if history.last_scan and is_recent:

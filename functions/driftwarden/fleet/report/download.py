@@ -1,17 +1,28 @@
-"""Writes a browsable copy of the reports: an index page that links to one page per stack."""
+"""Writes a browsable copy of the reports: an index page that links to one page per stack.
+
+The latest report is that of the last full scan, so a revert or a partial scan does not change it. A stack's
+page takes its values from that report, and each finding's state from the history, as the index page does.
+"""
 
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Final
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.findings.storage.store import load_history
+from driftwarden.core.findings import Finding
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.value_hashes import identify_value
+from driftwarden.fleet.report.collect import StoredResults
 from driftwarden.fleet.report.document import FleetReport, StackRow
 from driftwarden.fleet.report.page import render_fleet_page
+from driftwarden.reports.display import format_location
+from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import html
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.latest import load_latest_report
@@ -35,7 +46,9 @@ def download_pages(report: FleetReport, reports: ReportBucket, directory: Path) 
         OSError: A file could not be written.
     """
     (directory / "stacks").mkdir(parents=True, exist_ok=True)
-    paths = map_concurrently(partial(_write_stack_page, reports, directory), report.stacks)
+    paths = map_concurrently(
+        partial(_write_stack_page, reports, StoredResults(reports), directory), report.stacks
+    )
     urls = {row.report_key: path for row, path in zip(report.stacks, paths, strict=True)}
     (directory / "index.json").write_bytes(report.to_json_bytes())
     index = directory / "index.html"
@@ -43,24 +56,62 @@ def download_pages(report: FleetReport, reports: ReportBucket, directory: Path) 
     return index
 
 
-def _write_stack_page(reports: ReportBucket, directory: Path, row: StackRow) -> str:
+def _write_stack_page(reports: ReportBucket, results: StoredResults, directory: Path, row: StackRow) -> str:
     """Return the page's relative path, or "" if the last scan failed. The index shows that error."""
+    if row.stack_id not in results.modified:
+        return ""
     last = load_latest_report(reports, row.stack_id)
     if last is None or last.error:
         return ""
     # Stack names are untrusted, and repeat across accounts and regions.
     name = re.sub(r"[^A-Za-z0-9-]", "_", row.stack)[:_MAX_NAME_LENGTH]
     path = f"stacks/{name}-{compute_finding_key(row.stack_id)[:12]}.html"
-    history = load_history(reports, row.stack_id).record
-    shown = set(map(last.get_key, last.findings))
-    others = [
-        (f"{finding.level}: {finding.logical_id}, {finding.description}", history.get_id(finding))
-        for finding in history.open_findings
-        if not finding.is_scan_health and finding.key not in shown
-    ]
+    scan, updates = _apply_history(last, results.load_history(row.stack_id))
     try:
-        page = html.render([last], index_url="../index.html", other_findings=others)
+        page = html.render([scan], index_url="../index.html", updates=updates)
     except Exception as error:
         page = render_missing_page(describe_page_error(error))
     (directory / path).write_bytes(page)
     return path
+
+
+def _apply_history(scan: ScanReport, history: FindingHistory) -> tuple[ScanReport, html.FindingUpdates]:
+    """Return the report with the present state of its findings, and the changes that it has no values for."""
+    current = {
+        item.key: item for item in (*history.suppressed, *history.open_findings) if not item.is_scan_health
+    }
+    closed = {item.key: item for item in history.findings if not item.is_open}
+    has_later_scan = history.scan_id not in ("", scan.scan_id)
+    findings = []
+    ended = []
+    for finding in scan.findings:
+        key = scan.get_key(finding)
+        if key in current:
+            if _has_same_value(scan, finding, current[key]):
+                findings.append(_copy_state(finding, current.pop(key)))
+        elif finding.suppression:
+            # The history has each accepted or ignored value that is still live, but no other suppressed one.
+            if not (finding.suppression.is_exception and has_later_scan):
+                findings.append(finding)
+        elif key in closed:
+            ended.append(f"{format_location(finding)}: {closed[key].state} at {closed[key].timeline.since}")
+        else:
+            findings.append(finding)
+
+    others = [
+        (_copy_state(item.to_finding(scan.stack_id), item), item.description) for item in current.values()
+    ]
+    return scan.model_copy(update={"findings": findings}), html.FindingUpdates(others, ended)
+
+
+def _has_same_value(scan: ScanReport, finding: Finding, tracked: TrackedFinding) -> bool:
+    if tracked.level is not finding.severity.level:
+        return False
+    # A stored report lacks the hash of a masked value.
+    return tracked.timeline.scan_id == scan.scan_id or tracked.live_hash == identify_value(finding)
+
+
+def _copy_state(finding: Finding, tracked: TrackedFinding) -> Finding:
+    if tracked.is_open:
+        return replace(finding, suppression=None, status=tracked.status)
+    return replace(finding, suppression=tracked.suppression, status=tracked.status)

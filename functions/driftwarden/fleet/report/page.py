@@ -14,7 +14,7 @@ from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel
 from driftwarden.fleet.report.document import GOOD, LEVELS, FindingRow, FleetReport, StackRow
-from driftwarden.reports.sentence import remove_details
+from driftwarden.reports.sentence import find_further_reason, remove_details
 
 MAX_ROWS: Final = 1_000
 """Groups per severity, and entries per other list. It keeps the page responsive in a browser."""
@@ -58,6 +58,7 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
         max_rows=MAX_ROWS,
         max_members=max_members,
         remove_details=remove_details,
+        find_further_reason=find_further_reason,
         severities=list(SeverityLevel),
         levels=LEVELS,
         good=GOOD,

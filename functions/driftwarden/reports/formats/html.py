@@ -17,6 +17,7 @@ from driftwarden.reports.display import (
     describe_missing_values,
     format_actor,
     format_difference,
+    format_location,
     format_resource,
     format_rule_ids,
     format_suppressed,
@@ -28,7 +29,7 @@ from driftwarden.reports.display import (
 )
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats.value_diff import DiffLine, format_diff_side
-from driftwarden.reports.sentence import remove_details, summarize_finding
+from driftwarden.reports.sentence import find_further_reason, remove_details, summarize_finding
 from driftwarden.reports.stack_commands import StackCommands
 
 _EXPECTED_LABELS: Final = {
@@ -45,20 +46,36 @@ class _Group(NamedTuple):
     open: bool = False
 
 
+class FindingUpdates(NamedTuple):
+    """What a stack's history adds to its report.
+
+    Attributes:
+        others: The open and suppressed findings whose values the report lacks, each with its sentence.
+        ended: A line for each of the scan's findings that has ended since.
+    """
+
+    others: Sequence[tuple[Finding, str]] = ()
+    ended: Sequence[str] = ()
+
+
+_NO_UPDATES: Final = FindingUpdates()
+
+
 def render(
-    scans: Sequence[ScanReport], *, index_url: str = "", other_findings: Sequence[tuple[str, str]] = ()
+    scans: Sequence[ScanReport], *, index_url: str = "", updates: FindingUpdates = _NO_UPDATES
 ) -> bytes:
     """Render all stacks as one HTML page.
 
     Args:
         scans: The redacted results.
         index_url: Target of the link back to the index page, if there is one.
-        other_findings: The description and id of each open finding that the scans do not show.
+        updates: For a page of one stack, what has changed since its scan.
     """
     from driftwarden.reports.html_page import render_page
 
     findings = [finding for scan in scans for finding in sort_findings(scan.findings)]
-    counts = Counter(finding.severity.level for finding in findings)
+    others = sort_findings(finding for finding, _ in updates.others)
+    counts = Counter(finding.severity.level for finding in (*findings, *others))
     account = ""
     finished = ""
     if scans:
@@ -67,7 +84,6 @@ def render(
     return render_page(
         "report.html.j2",
         index_url=index_url,
-        other_findings=other_findings,
         names=_format_title(scans),
         account=account,
         finished=finished,
@@ -75,7 +91,7 @@ def render(
         uncompared=sum(len(scan.uncompared) for scan in scans),
         total=len(findings),
         types=sorted({finding.resource_type for finding in findings}),
-        stacks=[_build_stack_context(scan) for scan in scans],
+        stacks=[_build_stack_context(scan, updates) for scan in scans],
     )
 
 
@@ -85,24 +101,31 @@ def _format_title(scans: Sequence[ScanReport]) -> str:
     return f"{len(scans)} stacks"
 
 
-def _build_stack_context(scan: ScanReport) -> dict[str, Any]:
+def _build_stack_context(scan: ScanReport, updates: FindingUpdates) -> dict[str, Any]:
     shown, summaries = summarize_children(sort_findings(scan.findings))
-    summary, css_class = _summarize(scan)
+    findings = [*scan.findings, *(finding for finding, _ in updates.others)]
+    differing = {finding.logical_id for finding in findings}
+    in_sync = [item for item in scan.resources if is_checked(item) and item.logical_id not in differing]
+    summary, css_class = _summarize(scan, findings, len(in_sync))
     return {
         "scan": scan,
         "summary": summary,
         "css_class": css_class,
         "rows": [_build_row_context(scan, finding) for finding in shown],
-        "groups": _build_groups(scan, summaries),
+        "others": [
+            (finding, format_location(finding), text)
+            for finding, text in updates.others
+            if not finding.suppression
+        ],
+        "groups": _build_groups(scan, summaries, updates, in_sync),
     }
 
 
-def _summarize(scan: ScanReport) -> tuple[str, str]:
+def _summarize(scan: ScanReport, findings: Sequence[Finding], checked: int) -> tuple[str, str]:
     """Return the summary and its CSS class, which is `good` only for a complete, clean scan."""
-    checked = len(_list_in_sync(scan))
-    suppressed = sum(bool(finding.suppression) for finding in scan.findings)
-    if scan.findings:
-        text = f"Findings: {len(scan.findings) - suppressed:,}."
+    suppressed = sum(bool(finding.suppression) for finding in findings)
+    if findings:
+        text = f"Findings: {len(findings) - suppressed:,}."
         if suppressed:
             text += f" Suppressed: {suppressed:,}."
         return f"{text} Resources in sync: {checked:,}.", ""
@@ -125,9 +148,11 @@ def _build_row_context(scan: ScanReport, finding: Finding) -> dict[str, Any]:
     console_url = identifiers["consoleUrl"]
     if not is_console_url(console_url):
         console_url = ""
+    sentence = remove_details(summarize_finding(finding))
     return {
         "finding": finding,
-        "summary": remove_details(summarize_finding(finding)),
+        "summary": sentence,
+        "reason": find_further_reason(sentence, finding.severity.rule, finding.severity.reason),
         "key": scan.get_key(finding),
         "age": _format_age(finding.status),
         "actor": format_actor(finding),
@@ -173,12 +198,9 @@ def _format_age(status: FindingStatus | None) -> str:
     return text
 
 
-def _list_in_sync(scan: ScanReport) -> list[ResourceResult]:
-    differing = {finding.logical_id for finding in scan.findings}
-    return [r for r in scan.resources if is_checked(r) and r.logical_id not in differing]
-
-
-def _build_groups(scan: ScanReport, summaries: list[str]) -> list[_Group]:
+def _build_groups(
+    scan: ScanReport, summaries: list[str], updates: FindingUpdates, in_sync: Sequence[ResourceResult]
+) -> list[_Group]:
     def list_resources(outcome: Outcome) -> list[str]:
         return [format_resource(resource) for resource in scan.resources if resource.outcome is outcome]
 
@@ -195,10 +217,12 @@ def _build_groups(scan: ScanReport, summaries: list[str]) -> list[_Group]:
             text += f"; potential severity: {resource.potential_severity}"
         uncompared.append(text)
 
-    suppressed = sort_suppressed(scan.findings)
-    is_severe = any(finding.severity.level.is_at_least(SeverityLevel.HIGH) for finding in suppressed)
-    suppressed_lines = [f"{format_suppressed(item)} {format_difference(item)}" for item in suppressed]
+    suppressed = [(finding, format_difference(finding)) for finding in sort_suppressed(scan.findings)]
+    suppressed += [(finding, text) for finding, text in updates.others if finding.suppression]
+    is_severe = any(finding.severity.level.is_at_least(SeverityLevel.HIGH) for finding, _ in suppressed)
+    suppressed_lines = [f"{format_suppressed(finding)} {text}" for finding, text in suppressed]
     groups = [
+        _Group("Ended after this scan", list(updates.ended), open=True),
         _Group("Listed only in the JSON report", summaries, open=True),
         _Group("Not fully compared", uncompared, open=True),
         _Group("Declared values that were not compared", list_gaps(GapCause.UNRETURNED)),
@@ -207,6 +231,6 @@ def _build_groups(scan: ScanReport, summaries: list[str]) -> list[_Group]:
         _Group("NoEcho values, which cannot be compared", list_gaps(GapCause.MASKED)),
         _Group("Drift unknown: unsupported resource type", list_resources(Outcome.NOT_SUPPORTED)),
         _Group("Skipped: custom resources and nested stacks", list_resources(Outcome.SKIPPED)),
-        _Group("In sync", list(map(format_resource, _list_in_sync(scan)))),
+        _Group("In sync", list(map(format_resource, in_sync))),
     ]
     return [group for group in groups if group.entries]

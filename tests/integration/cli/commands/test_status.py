@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
 
@@ -25,6 +26,12 @@ def store_summary(stack: WatchedStack) -> None:
     results, now = StoredResults(ReportBucket(get_default_clients(), "reports")), datetime.now(UTC)
     report = build_fleet_report(results.collect_rows(results.modified, (), now), now=now)
     stack.objects["fleets/all/latest.json"] = report.to_json_bytes()
+
+
+def export_stack_page(folder: Path) -> str:
+    run_status("--format", "html", "-o", f"{folder}/")
+    (page,) = (folder / "stacks").iterdir()
+    return page.read_text()
 
 
 def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
@@ -93,6 +100,7 @@ def test_every_format_says_what_happened(stack: WatchedStack) -> None:
     stack.scan()
     for name in ("text", "csv", "json", "html"):
         assert "port 22 is open to the internet" in run_status("--format", name)
+    assert run_status("--format", "html").count("open to the internet") == 1
     assert (list_rows(column="expected"), list_rows(column="live")[1]) == (["", "30"], "90")
 
 
@@ -100,7 +108,7 @@ def test_stack_page_marks_an_open_port_as_a_warning(stack: WatchedStack) -> None
     stack.live["Ssh"] = 1
     stack.scan()
     page = [body.decode() for key, body in stack.objects.items() if key.startswith("pages/")][-1]
-    assert "port 22 is open to the internet" in page
+    assert (page.count("open to the internet"), "port 22 is open" in page) == (1, True)
     assert ('<span class="live">+ ' in page, 'class="good"' in page) == (True, False)
 
 
@@ -163,6 +171,68 @@ def test_counts_unwatched_stacks_and_says_where_it_could_not_look(stack: Watched
     stack.api.errors |= dict.fromkeys(("DescribeStacks", "ListStacks"), "AccessDenied")
     assert "unwatched stack(s) in part of account" in run_status()
     assert list_rows("--verbose") == ["not compared", "not readable", "not watched"]
+
+
+def test_unwatched_stacks_are_mentioned_only_if_there_are_some(stack: WatchedStack) -> None:
+    assert "unwatched" not in run_status()
+    assert "No unwatched stack was found in account 123456789012" in run_status("--verbose")
+    stack.api.deploy("CDKToolkit", {})
+    assert "unwatched" not in run_status()
+    assert "1 unwatched stack(s)" in run_status("--verbose")
+
+
+def test_exported_page_leaves_out_a_reverted_finding(stack: WatchedStack, tmp_path: Path) -> None:
+    stack.live |= {"Queue": 90, "Ssh": 1}
+    stack.scan()
+    port, timeout = list_rows(column="id")
+    latest = stack.objects[LATEST]
+    stack.revert("Ssh", 0)
+    page = export_stack_page(tmp_path)
+    assert (port in page, timeout in page, "<b>0</b> critical" in page) == (False, True, True)
+    assert re.search(r"Ended after this scan.*tcp:22.*: reverted at 20", page, re.DOTALL)
+    assert (list_rows(column="id"), stack.objects[LATEST]) == ([timeout], latest)
+
+
+def test_exported_page_follows_partial_scans(stack: WatchedStack, tmp_path: Path) -> None:
+    def scan_queue() -> str:
+        stack.wait(1)
+        stack.scan(only="Queue")
+        return export_stack_page(tmp_path)
+
+    stack.live["Queue"] = 90
+    stack.scan()
+    stack.live["Queue"] = 91
+    page = scan_queue()
+    assert ("from 30 to 91" in page, "from 30 to 90" in page) == (True, False)
+    stack.accept("Queue", "--reason", "slow consumer")
+    page = scan_queue()
+    assert ("Findings: 0. Suppressed: 1." in page, "slow consumer" in page) == (True, True)
+    stack.scan()
+    stack.live["Queue"] = 92
+    assert "Findings: 1. Resources" in scan_queue()
+
+
+def test_exported_page_shows_an_acceptance_until_its_value_is_gone(
+    stack: WatchedStack, tmp_path: Path
+) -> None:
+    stack.live["Queue"] = 90
+    stack.scan()
+    stack.accept("Queue", "--reason", "slow consumer")
+    stack.scan(only="Queue")
+    page = export_stack_page(tmp_path)
+    assert ("<b>0</b> medium" in page, "slow consumer" in page) == (True, True)
+    stack.scan()
+    stack.live["Queue"] = 30
+    stack.scan(only="Queue")
+    assert "slow consumer" not in export_stack_page(tmp_path)
+
+
+def test_exported_page_counts_a_finding_of_a_partial_scan(stack: WatchedStack, tmp_path: Path) -> None:
+    stack.wait(1)
+    stack.live["Queue"] = 90
+    stack.scan(only="Queue")
+    page = export_stack_page(tmp_path)
+    assert ("from 30 to 90" in page, "<b>1</b> medium" in page, 'class="good"' in page) == (True, True, False)
 
 
 def test_destroyed_stack_is_counted_and_listed_on_request(stack: WatchedStack) -> None:

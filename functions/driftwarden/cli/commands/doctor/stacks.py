@@ -16,6 +16,7 @@ from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
 from driftwarden.core.errors import StateBucketNotFound
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
+from driftwarden.core.managed_stacks import is_bootstrap_stack
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.scan.sources import open_source
@@ -84,14 +85,16 @@ def _find_unwatched(
     names = []
     for ref in sorted(_list_existing_stacks(deployment.clients, scanners, regions)):
         with_ancestors = {replace(ref, name=name) for name in ref.lineage}
-        if known.isdisjoint(with_ancestors):
+        if known.isdisjoint(with_ancestors) and not is_bootstrap_stack(ref):
             names.append(f"{format_stack_name(ref)} in {ref.source}")
 
     if names:
         fix = deployment.main.installation.advise("list them or add them to a fleet", TEMPLATE_SCOPE_FIX)
         yield Check("warn", _UNWATCHED, f"{', '.join(names)}.", f"To detect their drift, {fix}.")
     else:
-        yield Check("ok", _UNWATCHED, f"None in {', '.join(regions)}, apart from any that are excluded.")
+        yield Check(
+            "ok", _UNWATCHED, f"None in {', '.join(regions)}, apart from excluded and bootstrap stacks."
+        )
 
 
 def _list_known_stacks(

@@ -255,8 +255,8 @@ def _offer_keep(
     if is_cdkd or any(item.construct_path for item in details.report.resources):
         yield NextStep("To see what to set in the CDK app", commands.format_keep(finding))
     else:
-        command = commands.format_keep(finding, "--template", "template.yaml")
-        yield NextStep("To write it into your template (prints a diff)", command)
+        command = commands.format_keep(finding, "--template", "FILE")
+        yield NextStep("To write it into your template FILE (prints a diff)", command)
 
 
 def _explain_clean_result(details: ResourceDetails) -> str:

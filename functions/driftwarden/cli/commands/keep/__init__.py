@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import shlex
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Final
 
 import click
 
@@ -19,6 +21,8 @@ from driftwarden.cli.options import (
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id
 
+_TEMPLATE_SUFFIXES: Final = (".yaml", ".yml", ".json", ".template", ".out")
+
 
 @dataclass(frozen=True, kw_only=True)
 class KeepOptions(ScannerDataOptions):
@@ -27,15 +31,11 @@ class KeepOptions(ScannerDataOptions):
     stack: str
     template: Path | None
     write: bool
-    confirm: bool
+    yes: bool
     only: tuple[str, ...]
     regions: tuple[str, ...]
     as_json: bool
     ignore_file: Path | None
-
-    def __post_init__(self) -> None:
-        if self.confirm and (self.write or self.as_json):
-            raise UsageError("--confirm cannot be combined with --write or --json.")
 
     @property
     def selectors(self) -> tuple[str, ...]:
@@ -47,6 +47,7 @@ class KeepOptions(ScannerDataOptions):
 
 @click.command(
     cls=SectionedCommand,
+    context_settings={"allow_extra_args": True},
     examples={
         "keep Shop --template template.yaml": "Print the diff",
         "keep Shop --template template.yaml --only FINDING_ID --write": "Write one value into the file",
@@ -64,8 +65,8 @@ class KeepOptions(ScannerDataOptions):
     metavar="FILE",
     help="The stack's CloudFormation or SAM template, or the output of `cdk synth`. Default: cdk.out.",
 )
-@click.option("--write", is_flag=True, help="Change the file. Otherwise the diff is only printed.")
-@click.option("--confirm", is_flag=True, help="Print the diff, and then ask whether to change the file.")
+@click.option("--write", is_flag=True, help="Change the file. In a terminal, it asks first.")
+@click.option("-y", "--yes", is_flag=True, help="Do not ask before --write changes the file.")
 @click.option(
     "--only",
     multiple=True,
@@ -85,4 +86,19 @@ def keep(options: KeepOptions) -> int:
     """
     from driftwarden.cli.commands.keep.run import run_keep
 
+    if extra := click.get_current_context().args:
+        raise UsageError(_advise_on_arguments(options.stack, extra[0]))
     return run_keep(options)
+
+
+def _advise_on_arguments(stack: str, second: str) -> str:
+    """Return the error for `keep Shop FILE`, `keep FILE Shop` or `keep Shop ID`."""
+    if _is_file_name(stack):
+        stack, second = second, stack
+    option = "--template" if _is_file_name(second) else "--only"
+    command = shlex.join(("driftwarden", "keep", stack, option, second))
+    return f"`keep` takes only one stack or id. Put {option} before {second}: {command}"
+
+
+def _is_file_name(text: str) -> bool:
+    return Path(text).suffix in _TEMPLATE_SUFFIXES

@@ -20,37 +20,39 @@ _MAX_NAMES: Final = 10
 _LABELS: Final = {Status.PARAMETER: "needs a parameter value", Status.DECLARED: "already declared"}
 
 
-def print_keep_report(
-    out: ConsoleOutput, report: KeepReport, diff: str, source_lines: Mapping[str, str], *, is_written: bool
+def print_keep_text(
+    out: ConsoleOutput, report: KeepReport, diff: str, source_lines: Mapping[str, str]
 ) -> None:
-    """Print the diff, and what happened to each finding.
+    """Print the diff, and the result for each finding.
 
     Args:
         out: The command's output.
         report: The results, which are already redacted.
         diff: The redacted change to the template, if any.
         source_lines: Where a CDK app creates each construct, by construct path.
-        is_written: Whether the template file was changed.
     """
-    if out.json:
-        document = {
-            "findings": [_build_entry(item, source_lines) for item in report.results],
-            "parameters": dict(report.parameters),
-            "diff": diff,
-            "written": is_written,
-            "notes": list(report.notes),
-            "notCompared": list(report.not_compared),
-        }
-        out.write_document([dumps(document, indent=True) + b"\n"], None)
-        return
-
     if diff:
         out.write_document([f"{diff}\n".encode()], None)
     for item in report.results:
         out.print_lines(_format_result(item, source_lines))
     out.print_lines(_format_parameters(report.parameters))
-    for line in _summarize(report, is_written=is_written):
+    for line in _summarize(report):
         out.print_line(line)
+
+
+def print_keep_json(
+    out: ConsoleOutput, report: KeepReport, diff: str, source_lines: Mapping[str, str], *, is_written: bool
+) -> None:
+    """Print the same as `print_keep_text` as one object, with whether the template file was changed."""
+    document = {
+        "findings": [_build_entry(item, source_lines) for item in report.results],
+        "parameters": dict(report.parameters),
+        "diff": diff,
+        "written": is_written,
+        "notes": list(report.notes),
+        "notCompared": list(report.not_compared),
+    }
+    out.write_document([dumps(document, indent=True) + b"\n"], None)
 
 
 def _build_entry(item: KeepResult, source_lines: Mapping[str, str]) -> dict[str, Any]:
@@ -106,12 +108,10 @@ def _format_parameters(parameters: Mapping[str, str]) -> Iterator[StyledLine]:
         yield StyledLine("  " + shlex.quote(f"{name}={value}"), may_wrap=False)
 
 
-def _summarize(report: KeepReport, *, is_written: bool) -> Iterator[str]:
+def _summarize(report: KeepReport) -> Iterator[str]:
     if not report.results:
         yield "There is no finding to keep."
     yield from report.notes
     if report.not_compared:
         names = join_names(list(report.not_compared), _MAX_NAMES)
         yield f"Edits can be missing, because these were not fully compared (see `drift`): {names}."
-    if is_written:
-        yield "The file was changed."

@@ -18,18 +18,19 @@ from pathlib import Path
 from typing import Final
 
 from driftwarden.cli.commands.keep import KeepOptions
-from driftwarden.cli.commands.keep.output import print_keep_report
+from driftwarden.cli.commands.keep.output import print_keep_json, print_keep_text
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
 from driftwarden.cli.lookup.selectors import apply_selector, parse_selectors, warn_unmatched_paths
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.lookup.states import load_states
-from driftwarden.cli.options import list_scan_arguments
+from driftwarden.cli.options import is_terminal, list_scan_arguments
 from driftwarden.cli.session import CommandSession, create_session, warn_about_stack
 from driftwarden.core.errors import DriftwardenError, StateError, UsageError
 from driftwarden.core.exit_codes import is_fully_compared, is_incomplete
 from driftwarden.core.findings import ResourceResult, StackReport, SuppressionKind
+from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.model import StackRef, StackState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.text_files import encode_like, read_text
@@ -92,31 +93,49 @@ def run_keep(options: KeepOptions) -> int:
             report = patch_template(scanned.details, scanned.only, text, session.store.open_loader(ref))
         if report.text is not None:
             diff = format_diff(str(file), text, report.text, session.redactor)
-            if options.write:
-                _write_template(file, text, report.text)
 
     report = replace(report, not_compared=scanned.not_compared)
-    for child in scanned.nested_reports:
-        template = options.template
-        if not is_from_app:
-            template = _find_nested_file(file, ref, child.ref)
-        report = _add_nested_stack(report, child, template)
+    report = _add_nested_stacks(report, scanned, options.template, file)
 
-    is_written = options.write and bool(report.text)
-    print_keep_report(session.out, report, diff, source_lines, is_written=is_written)
-    if text and report.text and not (options.write or options.as_json):
-        _offer_write(session, options, file, text, report.text)
+    if not options.as_json:
+        print_keep_text(session.out, report, diff, source_lines)
+    is_written = False
+    if text and report.text:
+        is_written = _write_if_wanted(session, options, file, text, report.text)
+    if options.as_json:
+        print_keep_json(session.out, report, diff, source_lines, is_written=is_written)
     if any(item.status is Status.REFUSED for item in report.results):
         return _REFUSED
     return SUCCESS
 
 
-def _offer_write(session: CommandSession, options: KeepOptions, file: Path, before: str, after: str) -> None:
-    if not options.confirm:
+def _write_if_wanted(
+    session: CommandSession, options: KeepOptions, file: Path, before: str, after: str
+) -> bool:
+    """Return whether the file was changed. In a terminal, the user decides after seeing the diff."""
+    if not options.write:
         session.out.print_line("To change the file, add --write.")
-    elif session.confirm(f"Change {file}?", assume_yes=False):
-        _write_template(file, before, after)
-        session.out.print_line("The file was changed.")
+        return False
+    assume_yes = options.yes or not is_terminal()
+    if options.as_json and not assume_yes:  # The document, which has the diff, is printed after the answer.
+        diff = format_diff(str(file), before, after, session.redactor)
+        session.out.print_lines(StyledLine(line, may_wrap=False) for line in diff.splitlines())
+    if not session.confirm(f"Change {file}?", assume_yes=assume_yes):
+        return False
+    _write_template(file, before, after)
+    session.out.print_line("The file was changed.")
+    return True
+
+
+def _add_nested_stacks(
+    report: KeepReport, scanned: _ScannedStack, template: Path | None, file: Path
+) -> KeepReport:
+    state = scanned.details.scanner.state
+    for child in scanned.nested_reports:
+        if not is_generated(state):
+            template = _find_nested_file(file, state.ref, child.ref)
+        report = _add_nested_stack(report, child, template)
+    return report
 
 
 def _read_template(session: CommandSession, file: Path) -> str | None:
@@ -138,7 +157,7 @@ def _write_template(file: Path, before: str, after: str) -> None:
     """Replace the file in one step, so that an interruption cannot leave half a template."""
     file = file.resolve()
     if read_text(file) != before:
-        raise UsageError(f"{file} changed during the scan. Run the command again.")
+        raise UsageError(f"{file} changed since it was read. Run the command again.")
     if not file.stat().st_mode & stat.S_IWUSR:  # Replacing a file needs no permission to write it.
         raise UsageError(f"{file} is read-only.")
     with tempfile.TemporaryDirectory(dir=file.parent) as folder:

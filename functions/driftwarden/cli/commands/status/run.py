@@ -8,6 +8,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from fnmatch import fnmatchcase
 from pathlib import Path
+from typing import Final
 
 from driftwarden.cli.commands.status import StatusOptions
 from driftwarden.cli.commands.status.rows import CSV_COLUMNS, iter_rows
@@ -20,8 +21,11 @@ from driftwarden.cli.walkthrough.items import iter_stored_items
 from driftwarden.cli.walkthrough.run import walk_through
 from driftwarden.core.construct_paths import is_construct_path
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.formatting.lines import Style, StyledLine
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.managed_stacks import is_bootstrap_stack
+from driftwarden.core.model import SeverityLevel, StackId, StackRef
+from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.findings.log.event import FindingEvent
 from driftwarden.findings.model.finding import NO_RESOURCE_TYPE
 from driftwarden.fleet.deployment.account_check import check_account
@@ -41,6 +45,11 @@ from driftwarden.gate.documents import SHORT_ID_LENGTH
 from driftwarden.gate.event_log import list_open_requests
 from driftwarden.reports.formats.csv import render_table
 from driftwarden.reports.storage.s3 import ReportBucket
+
+_NO_UNMANAGED: Final = (
+    "No open finding is about a resource that belongs to no stack. "
+    "Only fleets look for such resources, and only for new ones."
+)
 
 
 def run_status(options: StatusOptions) -> int:
@@ -186,10 +195,10 @@ def _write_report(
     match options.selected_format:
         case "text":
             entries = [_build_row_entry(row) for row in rows]
-            out.print_lines([*format_entries(entries, out.width), *_format_summary(report)], file)
+            out.print_lines([*format_entries(entries, out.width), *_format_summary(report, options)], file)
         case "csv":
             out.write_document([render_table(CSV_COLUMNS, rows)], file)
-            for line in _format_summary(report):
+            for line in _format_summary(report, options):
                 out.print_note(line.text)
         case "json":
             out.write_document([report.to_json_bytes()], file)
@@ -230,27 +239,36 @@ def _build_finding_entry(row: Mapping[str, str]) -> ListingEntry:
     )
 
 
-def _format_summary(report: FleetReport) -> Iterator[StyledLine]:
-    """Yield the totals, and a line for each kind of thing that was hidden or not checked."""
-    totals = report.totals
+def _format_total(report: FleetReport) -> str:
     counts = [len(row.findings) for row in report.stacks if row.findings and not row.ref.is_placeholder]
     unmanaged = sum(len(row.findings) for row in report.stacks if row.ref.is_placeholder)
-    if totals.stacks:
-        yield StyledLine(
-            f"{sum(counts):,} open finding(s) in {len(counts):,} of {totals.stacks:,} stack(s).",
-            "title",
-        )
-    elif not (report.destroyed or report.stacks):
+    total = f"{sum(counts) + unmanaged:,} open finding(s)"
+    stacks = f"{len(counts):,} of {report.totals.stacks:,} stack(s)"
+    if not report.totals.stacks:
+        return f"{total} in resources that belong to no stack."
+    if unmanaged:
+        return f"{total}: {sum(counts):,} in {stacks}, and {unmanaged:,} in no stack."
+    return f"{total} in {stacks}."
+
+
+def _format_summary(report: FleetReport, options: StatusOptions) -> Iterator[StyledLine]:
+    """Yield the total, and a line for each kind of thing that was hidden or not checked."""
+    totals = report.totals
+    if report.stacks:
+        yield StyledLine(_format_total(report), "title")
+    elif any(StackQuery.parse(name).name == UNMANAGED_STACK for name in options.names):
+        yield StyledLine(_NO_UNMANAGED)
+    elif not report.destroyed:
         yield StyledLine("No scan result was found, so nothing is known about drift.", "warn")
 
-    unwatched = sum(item.kind == "stack" for item in report.unwatched)
+    unwatched = [item for item in report.unwatched if item.kind == "stack"]
+    others = len(report.unwatched) - len(unwatched)
     notes = {
-        "open finding(s) are about resources that belong to no stack.": unmanaged,
         "stack(s) were not scanned: the scan failed, is overdue or never ran.": totals.not_scanned,
         "suppressed finding(s) are accepted or ignored (--all).": len(report.list_suppressed()),
         "stack(s) were destroyed; retained resources are not scanned (--verbose).": len(report.destroyed),
         "resource(s) or value(s) were not compared (--verbose).": sum(row.gap_count for row in report.stacks),
-        "account(s) or state bucket(s) are not watched (--verbose).": len(report.unwatched) - unwatched,
+        "account(s) or state bucket(s) are not watched (--verbose).": others,
     }
     for text, count in notes.items():
         if count:
@@ -260,7 +278,11 @@ def _format_summary(report: FleetReport) -> Iterator[StyledLine]:
     for exclusion in report.exclusions:
         yield StyledLine(f"Excluded: {exclusion.scope} ({exclusion.reason})", "warn")
 
-    style: Style = "warn" if unwatched else "dim"
-    yield StyledLine(
-        f"{unwatched:,} unwatched stack(s) in {report.unwatched_scope}. Other places were not checked.", style
+    scope = f"in {report.unwatched_scope}. Other places were not checked."
+    only_bootstrap = all(
+        is_bootstrap_stack(StackRef(item.name, item.region, item.source)) for item in unwatched
     )
+    if not only_bootstrap or (unwatched and options.verbose):
+        yield StyledLine(f"{len(unwatched):,} unwatched stack(s) {scope}", "warn")
+    elif options.verbose:
+        yield StyledLine(f"No unwatched stack was found {scope}", "dim")
