@@ -234,7 +234,8 @@ def test_approval_request_has_changes_reason_expiry_and_decision_input(scenario:
     )
     changes = {r["logicalId"]: r["changes"] for r in notification.body["resources"]}
     (change,) = changes.pop("Audit")
-    assert (change["from"], change["to"], change["drift"]) == (30, 365, "log retention was shortened")
+    assert (change["from"], change["to"]) == (30, 365)
+    assert change["drift"] == "older logs are deleted: their retention was shortened"
     assert changes == {}
     assert notification.body["reason"] == "undo what was changed by hand"
     assert notification.body["decide"]["approve"]["planId"] == scenario.subset.run.plan_id[:12]

@@ -62,7 +62,8 @@ def rate_size(leaf: LeafChange, resource_type: str) -> Severity | None:
         if before is None and _may_be_filled_in(leaf, prop):
             return None
         return ZERO
-    if before is not None and _is_large_change(before, after):
+    was_unlimited = before == 0 and shortens_retention(leaf)
+    if before is not None and not was_unlimited and _is_large_change(before, after):
         return _LARGE
     return None
 

@@ -27,6 +27,7 @@ PAIRS: list[tuple[Any, Any]] = [
     *permutations(("one", "two", ABSENT), 2),
     *permutations((True, False), 2),
     *permutations((7, 3), 2),
+    (365, 1),
     ("8.1", "5.7"),
     ("HTTPS", "HTTP"),
     ("TLSv1.2_2021", "TLSv1_2016"),

@@ -86,6 +86,33 @@ def test_reverse_change_is_low(kind: str, path: str, state: Any, aws: Any, rule:
     assert result.reason.startswith("stricter than the template: ")
 
 
+@pytest.mark.parametrize("resource_type", ["AWS::Logs::LogGroup", "Custom::LogRetention"])
+@pytest.mark.parametrize(
+    ("expected", "live", "level", "reason"),
+    [
+        (365, 1, "high", "older logs are deleted"),
+        (365, 7, "high", "older logs are deleted"),
+        (ABSENT, 1, "high", "older logs are deleted"),
+        (365, 14, "medium", "older logs are deleted"),
+        (ABSENT, 30, "medium", "older logs are deleted"),
+        (0, 3653, "medium", "older logs are deleted"),
+        ("***", 30, "medium", "older logs are deleted"),
+        (30, 0, "medium", "logs no longer expire"),
+        (30, ABSENT, "medium", "logs no longer expire"),
+        (1, 365, "low", "stricter than the template"),
+    ],
+    ids=str,
+)
+def test_log_retention_says_whether_logs_are_deleted(
+    resource_type: str, expected: Any, live: Any, level: str, reason: str
+) -> None:
+    severity = classify_change(
+        Difference(path=("RetentionInDays",), expected=expected, live=live), resource_type
+    )
+
+    assert (severity.level, severity.reason.partition(":")[0]) == (level, reason)
+
+
 def build_throttling(**limits: int) -> list[dict[str, Any]]:
     return [{"HttpMethod": "*", "ResourcePath": "/*", **limits}]
 
@@ -93,8 +120,8 @@ def build_throttling(**limits: int) -> list[dict[str, Any]]:
 @pytest.mark.parametrize(
     ("kind", "path", "state", "aws", "rule"),
     [
-        ("Logs::LogGroup", "RetentionInDays", 365, 1, "B-SIZE"),
-        ("Logs::LogGroup", "RetentionInDays", 0, 1, "D-RETENTION"),
+        ("Logs::LogGroup", "RetentionInDays", 365, 1, "L-RET-CUT"),
+        ("Logs::LogGroup", "RetentionInDays", 0, 1, "L-RET-CUT"),
         ("CloudWatch::Alarm", "Threshold", "0.1", 5.0, "B-SIZE"),
         ("CloudWatch::Alarm", "Threshold", 0, 1e6, "B-SIZE"),
         ("Lambda::Function", "Timeout", 900, 1, "B-SIZE"),

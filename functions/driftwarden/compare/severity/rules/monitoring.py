@@ -2,11 +2,39 @@
 
 from __future__ import annotations
 
+import math
 from typing import Final
 
 from driftwarden.compare.severity import triggers
 from driftwarden.compare.severity.rule import BuiltinRule
+from driftwarden.compare.severity.values import parse_number
 from driftwarden.core.model import SeverityLevel
+
+_LOGS_ARE_DELETED: Final = "older logs are deleted: their retention was shortened"
+_MAX_RETENTION_DAYS: Final = 3653
+"""The highest `retentionInDays` in the API reference of PutRetentionPolicy."""
+_DRASTIC_FACTOR: Final = 50
+
+
+def _parse_retention(value: object) -> float:
+    """Return a log group's retention in days. Without a valid one, its logs never expire."""
+    days = parse_number(value)
+    if days and days <= _MAX_RETENTION_DAYS:
+        return days
+    return math.inf
+
+
+def _expires_sooner(before: object, after: object) -> bool:
+    return _parse_retention(after) < _parse_retention(before)
+
+
+def _expires_much_sooner(before: object, after: object) -> bool:
+    old = _parse_retention(before)
+    new = _parse_retention(after)
+    if old == math.inf:
+        return new == 1
+    return new * _DRASTIC_FACTOR <= old
+
 
 RULES: Final = (
     BuiltinRule(
@@ -173,10 +201,29 @@ RULES: Final = (
         id="L-RET",
         types="Logs::LogGroup Custom::LogRetention",
         paths="RetentionInDays",
-        when=triggers.decreases,
+        when=triggers.Trigger("decreases, or is set", _expires_sooner),
         level=SeverityLevel.MEDIUM,
-        reason="log retention was shortened",
+        reason=_LOGS_ARE_DELETED,
         controls="CloudWatch.16",
+    ),
+    BuiltinRule(
+        id="L-RET-CUT",
+        types="Logs::LogGroup Custom::LogRetention",
+        paths="RetentionInDays",
+        when=triggers.Trigger("shrinks 50-fold, or from unlimited to one day", _expires_much_sooner),
+        level=SeverityLevel.HIGH,
+        reason=_LOGS_ARE_DELETED,
+        controls="CloudWatch.16",
+    ),
+    BuiltinRule(
+        id="L-RET-OFF",
+        types="Logs::LogGroup Custom::LogRetention",
+        paths="RetentionInDays",
+        when=triggers.undirected(
+            triggers.becomes("0") | triggers.becomes_unset, "it loses no logs, but their cost keeps growing"
+        ),
+        level=SeverityLevel.MEDIUM,
+        reason="logs no longer expire",
     ),
     BuiltinRule(
         id="L-ALARM-OFF",
