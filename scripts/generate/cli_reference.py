@@ -29,8 +29,9 @@ HEADER: Final = """# Command reference
 FOOTER: Final = f"""
 ## Names and ids
 
-`STACK` is a name, a pattern such as `'Shop-*'`, or a CDK construct path. Put `ACCOUNT/` before it to select
-an account. `explain`, `status`, `history` and `scan` accept the start of a finding id, if only one finding
+`STACK` is a name, a pattern such as `'Shop-*'`, or a CDK construct path such as `Shop/Orders`.
+Put `ACCOUNT/` before it to select an account.
+`explain`, `status`, `history` and `scan` accept the start of a finding id, if only one finding
 matches. The other commands need the complete id. An unknown name or id is an error.
 
 ## Environment variables
@@ -93,7 +94,9 @@ def render_examples(command: DocumentedCommand) -> Iterator[str]:
 def render_command(path: str, command: click.Command) -> Iterator[str]:
     """Yield the section of a command, and those of its subcommands."""
     assert isinstance(command, DocumentedCommand)
-    summary, _, details = format_text(inspect.cleandoc(command.help or "")).partition("\n\n")
+    # `--help` stops at a form feed.
+    text = inspect.cleandoc(command.help or "").replace("\n\f", "")
+    summary, _, details = format_text(text).partition("\n\n")
     usage = " ".join(command.collect_usage_pieces(click.Context(command)))
     yield f"\n## driftwarden {path}\n\n{summary}\n\n```text\ndriftwarden {path} {usage}\n```"
     if details:

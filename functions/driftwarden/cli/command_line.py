@@ -1,4 +1,4 @@
-"""Handles what people type from habit: an option before its command, or a command that does not exist."""
+"""Handles what people type from habit: an option before its command, or another tool's command or option."""
 
 from __future__ import annotations
 
@@ -16,6 +16,19 @@ _SHARED_OPTIONS: Final = ("--profile", "--role-arn", "--deployment", "--region",
 """The options with a value that may precede the command, as in the AWS CLI."""
 _DECISIONS: Final = ("approve", "reject", "cancel")
 _MAKE_TARGETS: Final = ("deploy", "destroy", "install", "bootstrap")
+_SYNONYMS: Final = (
+    (
+        ("check", "detect", "diff", "plan", "run", "verify", "audit"),
+        "To compare stacks with their live resources",
+        "drift",
+    ),
+    (("findings", "report", "reports", "ls"), "To list a deployment's open findings", "status"),
+    (("describe", "inspect", "why"), "To see a finding's details", "explain"),
+    (("log", "logs", "events"), "To see what happened to findings", "history"),
+    (("suppress", "silence", "mute", "snooze"), "To hide a finding", "ignore"),
+)
+"""What other tools call a command, its purpose, and its name here."""
+_REVERT_SYNONYMS: Final = ("fix", "undo", "remediate", "restore", "rollback")
 _PLAN_ID: Final = re.compile(r"[0-9a-f]{12,64}")
 
 
@@ -53,7 +66,34 @@ def advise_on_command(arguments: Sequence[str]) -> str:
         return f"For revert plans, run `{_format_command('revert', *arguments)}`. For findings, use `status`."
     if name in _MAKE_TARGETS:
         return f"To {name} Driftwarden itself, run `make {name}` in its clone. See docs/guides/install.md."
+    if name in ("help", "version"):
+        return f"Run `{_format_command(*rest, f'--{name}')}`."
+    if name in _REVERT_SYNONYMS:
+        return advise_on_revert(_add_stack(rest))
+    for synonyms, purpose, command in _SYNONYMS:
+        if name in synonyms:
+            return f"{purpose}, run `{_format_command(command, *rest)}`."
     return ""
+
+
+def advise_on_option(command: click.Command, option: str) -> str:
+    """Return what to use instead of an option that the AWS CLI has and this command lacks, or ""."""
+    if option == "--region":
+        return advise_on_region(command)
+    if option in ("--output", "-o", "--format") and _has_option(command, "--json"):
+        return "For JSON, use --json."
+    return ""
+
+
+def advise_on_region(command: click.Command) -> str:
+    """Return what to use instead of `--region`."""
+    if _has_option(command, "--stack-region"):
+        return "Use --stack-region, or set AWS_REGION."
+    return "Set AWS_REGION, or use a profile."
+
+
+def _has_option(command: click.Command, option: str) -> bool:
+    return any(option in parameter.opts for parameter in command.params)
 
 
 def advise_on_revert(arguments: Sequence[str]) -> str:
@@ -83,6 +123,12 @@ def _select_shared_options(arguments: Sequence[str]) -> list[str]:
         if previous in _SHARED_OPTIONS or argument.partition("=")[0] in _SHARED_OPTIONS:
             selected.append(argument)
     return selected
+
+
+def _add_stack(arguments: Sequence[str]) -> list[str]:
+    if arguments and not arguments[0].startswith("-"):
+        return list(arguments)
+    return ["STACK", *arguments]
 
 
 def _add_reason(arguments: Sequence[str]) -> list[str]:

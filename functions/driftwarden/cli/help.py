@@ -10,27 +10,32 @@ from typing import Any, Final
 
 import click
 
+from driftwarden.cli.command_line import advise_on_option
 from driftwarden.core.formatting.wrapping import UNBREAKABLE
 
-_CDKD_SECTION: Final = {"If you use cdkd": ("--source", "--state-bucket", "--state-prefix", "--strict")}
+_CDKD_OPTIONS: Final = ("--source", "--state-bucket", "--state-prefix", "--strict")
+_CDKD_SECTION: Final = {"If you use cdkd": _CDKD_OPTIONS}
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    "What to scan": ("--all", "--stack-region", "--only"),
+    "What to compare": ("--all", "--stack-region", "--only", "--ignore-file"),
     "What the deploy passes": ("--parameters", "--tags", "--change-set"),
     "Which file to change": ("--template", "--write"),
-    "What counts as drift": ("--undeclared", "--fail-on", "--ignore-file"),
-    "Output": ("--json", "--format", "--output", "--verbose"),
-    "Accept or revert": (
-        "--interactive", "--accept", "--reason", "--expires", "--revert", "--remove-undeclared",
-        "--concurrency", "--dry-run", "--yes",
+    "Output": ("--fail-on", "--format", "--json", "--output", "--verbose"),
+    "Respond": (
+        "--interactive", "--revert", "--remove-undeclared", "--accept", "--reason", "--expires", "--dry-run",
+        "--yes",
     ),
     "AWS access": ("--profile", "--role-arn"),
     "Deployment": ("--deployment", "--control-bucket", "--reports-bucket"),
     **_CDKD_SECTION,
 }  # fmt: skip
 _MAX_SUMMARY_LENGTH: Final = 200
-_MAX_TERM_WIDTH: Final = 24
+_MAX_TERM_WIDTH: Final = 25
+_MAX_BRIEF_EXAMPLES: Final = 3
+_SENTENCE_BREAK: Final = re.compile(r"(?<=\.) ")
 _MIN_SIMILARITY: Final = 0.82
 """`aprove` is a mistyped `approve`, but `deploy` is not a mistyped `predeploy`."""
+_MIN_SUGGESTED_SIMILARITY: Final = 0.7
+"""If there is no other advice, `dirft` is taken for `drift` too."""
 _ARGUMENTS_KEY: Final = "driftwarden.arguments"
 _NO_BREAK_SPACE: Final = "\N{NO-BREAK SPACE}"
 _NO_BREAK_HYPHEN: Final = "\N{NON-BREAKING HYPHEN}"
@@ -83,18 +88,26 @@ class DocumentedCommand(click.Command):
         self.examples = examples
         self.exit_statuses = exit_statuses or {}
 
-        paragraphs = []
-        if self.exit_statuses:
-            statuses = [f"{status}  {meaning}" for status, meaning in self.exit_statuses.items()]
-            paragraphs.append(_format_paragraph("Exit status", statuses))
-        paragraphs.append(_format_paragraph("Examples", self.format_examples()))
-        self.epilog = "\n\n".join(paragraphs)
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        try:
+            return super().parse_args(ctx, args)
+        except click.NoSuchOption as error:
+            if advice := advise_on_option(self, error.option_name):
+                ctx.fail(f"`{ctx.command_path}` has no option {error.option_name}. {advice}")
+            raise
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        self._write_exit_statuses(formatter)
+        _write_lines(formatter, "Examples", self.format_examples())
+
+    def _write_exit_statuses(self, formatter: click.HelpFormatter) -> None:
+        if statuses := [f"{status}  {meaning}" for status, meaning in self.exit_statuses.items()]:
+            _write_lines(formatter, "Exit status", statuses)
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """List the options, and then those for cdkd, which most users do not need."""
         rows = self._build_option_rows(ctx)
-        (cdkd_names,) = _CDKD_SECTION.values()
-        general = [name for name in rows if name not in cdkd_names]
+        general = [name for name in rows if name not in _CDKD_OPTIONS]
         _write_sections(formatter, rows, {"Options": general, **_CDKD_SECTION}, "")
 
     def _build_option_rows(self, ctx: click.Context) -> dict[str, tuple[str, str]]:
@@ -134,11 +147,18 @@ class DocumentedGroup(DocumentedCommand, click.Group):
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         name = args[0]
-        # click suggests the right spelling of a mistyped command.
-        is_command = name.startswith("-") or get_close_matches(name, self.commands, cutoff=_MIN_SIMILARITY)
-        if self._advise and not (is_command or ctx.resilient_parsing) and (advice := self._advise(args)):
-            ctx.fail(f"`{ctx.command_path}` has no command {name!r}. {advice}")
+        if not (name in self.commands or name.startswith("-") or ctx.resilient_parsing):
+            ctx.fail(f"`{ctx.command_path}` has no command {name!r}. {self._suggest_command(args)}")
         return super().resolve_command(ctx, args)
+
+    def _suggest_command(self, args: Sequence[str]) -> str:
+        names = [name for name, command in self.commands.items() if not command.hidden]
+        is_mistyped = get_close_matches(args[0], names, cutoff=_MIN_SIMILARITY)
+        if self._advise and not is_mistyped and (advice := self._advise(args)):
+            return advice
+        if similar := get_close_matches(args[0].lower(), names, n=1, cutoff=_MIN_SUGGESTED_SIMILARITY):
+            return f"Did you mean `{similar[0]}`?"
+        return f"Its commands are: {', '.join(names)}."
 
 
 class SectionedGroup(DocumentedGroup):
@@ -171,9 +191,45 @@ class SectionedCommand(DocumentedCommand):
         _write_sections(formatter, self._build_option_rows(ctx), OPTION_SECTIONS, "Other options")
 
 
-def _format_paragraph(title: str, lines: Iterable[str]) -> str:
-    # click does not rewrap a paragraph that starts with \b.
-    return "\n  ".join([f"\b\n{title}:", *lines])
+class BriefCommand(SectionedCommand):
+    """A command with too many options to describe on two screens.
+
+    Its help has the first sentence about each common option, and ends with the names of the others. The
+    command reference has all the text.
+
+    Args:
+        rare_options: The options that the help only names, as it does those for cdkd.
+    """
+
+    def __init__(self, *, rare_options: Sequence[str], **settings: Any) -> None:
+        super().__init__(**settings)
+        self._rare_options = rare_options
+
+    def _build_option_rows(self, ctx: click.Context) -> dict[str, tuple[str, str]]:
+        omitted = (*self._rare_options, *_CDKD_OPTIONS, "--help")
+        rows = super()._build_option_rows(ctx)
+        return {
+            name: (term, _SENTENCE_BREAK.split(text)[0])
+            for name, (term, text) in rows.items()
+            if name not in omitted
+        }
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        self._write_exit_statuses(formatter)
+        examples = [f"driftwarden {arguments}" for arguments in self.examples]
+        _write_lines(formatter, "Examples", examples[:_MAX_BRIEF_EXAMPLES])
+        formatter.write_paragraph()
+        formatter.write_text(
+            f"See docs/reference/cli.md for details, and for {', '.join(self._rare_options)}. "
+            f"For cdkd: {', '.join(_CDKD_OPTIONS)}."
+        )
+
+
+def _write_lines(formatter: click.HelpFormatter, title: str, lines: Iterable[str]) -> None:
+    """Write a section without wrapping its lines."""
+    with formatter.section(title):
+        for line in lines:
+            formatter.write(f"  {line}\n")
 
 
 def _write_sections(

@@ -31,6 +31,7 @@ _SCAN_OPTIONS: Final = (
     "source", "profile", "role_arn", "region", "state_bucket", "state_prefix", "control_bucket",
     "reports_bucket", "deployment", "ignore_file",
 )  # fmt: skip
+_AWS_CLI_FORMATS: Final = ("json", "text", "table", "yaml", "yaml-stream")
 INTERACTIVE_HINT: Final = "To respond to one finding at a time, add --interactive."
 
 
@@ -94,6 +95,31 @@ class FormatOptions:
         if self.output_format not in (None, "json"):
             raise UsageError(f"--json and --format {self.output_format} are mutually exclusive.")
         return "json"
+
+
+class OutputPath(click.Path):
+    """The type of `--output`. It refuses the name of a format, which is what the AWS CLI's option takes."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        formats = _list_formats(ctx)
+        if value not in (*formats, *_AWS_CLI_FORMATS):
+            return super().convert(value, param, ctx)
+
+        advice = f"For a file of that name, write ./{value}."
+        if value in formats:
+            advice = f"Use --format {value}. {advice}"
+        elif formats:
+            advice = f"Use --format with one of: {', '.join(formats)}. {advice}"
+        self.fail(f"it takes a file, and {value} is a format. {advice}", param, ctx)
+
+
+def _list_formats(context: click.Context | None) -> Sequence[str]:
+    """Return the choices of the command's `--format`, if it has that option."""
+    if context:
+        for parameter in context.command.params:
+            if "--format" in parameter.opts and isinstance(parameter.type, click.Choice):
+                return parameter.type.choices
+    return ()
 
 
 def is_terminal() -> bool:
@@ -180,7 +206,7 @@ _regions_option = partial(
     click.option, "--stack-region", "regions", multiple=True, metavar="REGION", callback=_check_regions
 )
 stack_regions_option = _regions_option(
-    help="Region of the stacks, or `all`; may be repeated. Default: AWS_REGION, or all regions for cdkd."
+    help="A region, or `all`; may be repeated. Default: AWS_REGION, or all regions for cdkd."
 )
 region_filter_option = _regions_option(help="Only the stacks in this region; may be repeated.")
 
@@ -188,7 +214,7 @@ account_option = click.option(
     "--account",
     default="",
     metavar="ID",
-    help="Account of the stack, if several watched stacks have its name.",
+    help="Account of the stack, if several stacks have its name.",
 )
 
 reports_option = click.option(
@@ -204,7 +230,7 @@ json_option = click.option("--json", "as_json", is_flag=True, help="Print only J
 interactive_option = click.option(
     "--interactive",
     is_flag=True,
-    help="Show one finding at a time, and ask whether to revert, keep, accept or ignore it.",
+    help="Respond to one finding at a time. You can revert, keep, accept or ignore it.",
 )
 
 source_option = click.option(
@@ -220,17 +246,21 @@ connection_options = _combine_options(
     click.option(
         "--control-bucket",
         metavar="NAME",
-        help="Bucket with the acceptances and the rule file. Default: the deployment's.",
+        help="Bucket with the accepted values and the rule file. Default: the deployment's.",
     ),
     _profile_option,
     click.option(
         "--role-arn",
         envvar="CDKD_ROLE_ARN",
         metavar="ARN",
-        help="IAM role to assume, for example in another account.",
+        help="IAM role to assume. It can be in another account.",
     ),
     click.option("--region", hidden=True),
-    click.option("--verbose", is_flag=True, help="Also list what was not compared, and print debug lines."),
+    click.option(
+        "--verbose",
+        is_flag=True,
+        help="Also show rule codes and what was not compared. It prints debug lines too.",
+    ),
     source_option,
     click.option(
         "--state-bucket",
@@ -267,7 +297,7 @@ output_option = click.option(
     "-o",
     "--output",
     "output_file",
-    type=click.Path(dir_okay=False, writable=True, path_type=Path),
+    type=OutputPath(dir_okay=False, writable=True, path_type=Path),
     help="Write the result to a file.",
 )
 
@@ -275,7 +305,8 @@ fail_on_option = click.option(
     "--fail-on",
     type=click.Choice([level.value for level in SeverityLevel]),
     callback=parse_severity,
-    help="Lowest severity that causes exit status 1.",
+    metavar="SEVERITY",
+    help="Lowest severity that causes exit status 1. One of: low, medium, high, critical.",
 )
 
 ignore_file_option = click.option(

@@ -29,13 +29,11 @@ from driftwarden.cli.help import SectionedGroup
 from driftwarden.version import __version__
 
 COMMAND_SECTIONS: Final[Mapping[str, Sequence[click.Command]]] = {
-    "Find drift": (drift, predeploy),
-    "Investigate": (status, explain, history),
-    "Respond": (revert, keep, accept, ignore, scan),
-    "Operate a deployment": (init, doctor, rules),
-    "Reference and tools": (types, permissions, completion),
+    "With only AWS credentials": (drift, explain, keep, accept, ignore, predeploy, permissions, init),
+    "With a deployment": (status, history, scan, revert, rules, doctor),
+    "Without AWS": (types, completion),
 }
-"""The commands that `--help` lists, by heading."""
+"""The commands that `--help` lists, by what they need."""
 
 
 @click.group(
@@ -43,7 +41,10 @@ COMMAND_SECTIONS: Final[Mapping[str, Sequence[click.Command]]] = {
     sections=COMMAND_SECTIONS,
     advise=advise_on_command,
     context_settings={"help_option_names": ["-h", "--help"]},
-    examples={"drift Shop": "Scan the stack Shop", "status": "List the open findings of a deployment"},
+    examples={
+        "drift Shop": "Compare the stack Shop with its live resources",
+        "status": "List the open findings of a deployment",
+    },
 )
 @click.version_option(__version__, prog_name="driftwarden")
 def program() -> None:
@@ -52,8 +53,8 @@ def program() -> None:
     Driftwarden compares CloudFormation stacks, including those of the CDK and SAM, with their live resources.
     It also supports cdkd, a tool that deploys CDK apps without CloudFormation.
 
-    `drift`, `predeploy`, `keep`, `explain` and `permissions` need only AWS credentials. To scan on a schedule
-    and get alerts, install Driftwarden in your account. That installation is called a deployment.
+    To scan on a schedule and get alerts, install Driftwarden in your account. That installation is called a
+    deployment. Without one, `accept` and `ignore` write to the file that you name with --ignore-file.
     """
 
 

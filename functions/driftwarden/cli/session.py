@@ -9,7 +9,10 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+import click
+
 from driftwarden.aws.clients import Clients
+from driftwarden.cli.command_line import advise_on_region
 from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.options import ConnectionOptions, ControlOptions, DriftAction, ScannerDataOptions
@@ -105,7 +108,7 @@ def create_session(
     if options.verbose:
         out.enable_debug_logging()
     if options.region:
-        out.warn("--region is deprecated; set AWS_REGION or use a profile.")
+        out.warn(f"--region is deprecated. {advise_on_region(click.get_current_context().command)}")
 
     caller_clients = invocation.get_clients(options.profile, options.region)
     clients = caller_clients.assume_role(options.role_arn)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
+from pathlib import Path
 
 import click
 import pytest
@@ -47,6 +48,14 @@ def test_error_of_predeploy_keeps_its_status_after_an_option(capsys: pytest.Capt
         (f"approve {PLAN}", [f"revert approve {PLAN} --reason TEXT"]),
         (f"reject {PLAN} --reason no", [f"revert reject {PLAN} --reason no"]),
         (f"show {PLAN}", [f"revert show {PLAN}"]),
+        ("check Shop", ["drift Shop"]),
+        ("--profile prod diff", ["drift --profile prod"]),
+        ("logs Shop", ["history Shop"]),
+        ("fix Shop", ["revert request Shop --reason TEXT", "drift Shop --revert"]),
+        (
+            "--profile prod undo",
+            ["revert request STACK --profile prod --reason TEXT", "drift STACK --revert --profile prod"],
+        ),
     ],
 )
 def test_unknown_command_names_the_right_one(
@@ -68,4 +77,51 @@ def test_deploy_is_not_taken_for_predeploy(capsys: pytest.CaptureFixture[str]) -
 
 
 def test_mistyped_command_is_not_taken_for_a_stack(capsys: pytest.CaptureFixture[str]) -> None:
-    assert "drift" not in invoke_cli(capsys, "revert", "aprove", PLAN).err
+    error = invoke_cli(capsys, "revert", "aprove", PLAN).err
+
+    assert error == "error: `driftwarden revert` has no command 'aprove'. Did you mean `approve`?\n"
+
+
+@pytest.mark.parametrize(
+    ("typed", "advice"),
+    [
+        ("dirft Shop", "Did you mean `drift`?"),
+        ("STATUS", "Did you mean `status`?"),
+        ("help drift", "Run `driftwarden drift --help`."),
+        ("version", "Run `driftwarden --version`."),
+        ("banana", "Its commands are: drift, explain,"),
+        ("compar", "Its commands are:"),
+        ("rules banana", "Its commands are: show, validate, store."),
+        ("scan --region eu-west-1", "has no option --region. Use --stack-region"),
+        ("doctor --region eu-west-1", "has no option --region. Set AWS_REGION"),
+        ("doctor --output json", "has no option --output. For JSON, use --json."),
+    ],
+)
+def test_unknown_command_or_option_gets_advice(
+    capsys: pytest.CaptureFixture[str], typed: str, advice: str
+) -> None:
+    result = invoke_cli(capsys, *typed.split())
+
+    assert (result.status, advice in result.err) == (1, True)
+
+
+@pytest.mark.parametrize(
+    ("typed", "advice"),
+    [
+        ("drift --output json", "Use --format json."),
+        ("drift -o sarif", "Use --format sarif."),
+        ("status --output table", "Use --format with one of: text, json, csv, html."),
+        ("predeploy cdk.out --output=markdown", "Use --format markdown."),
+        ("init --output yaml", "write ./yaml."),
+    ],
+)
+def test_format_is_not_taken_for_an_output_file(
+    capsys: pytest.CaptureFixture[str], typed: str, advice: str
+) -> None:
+    assert advice in invoke_cli(capsys, *typed.split()).err
+
+
+def test_output_file_can_have_the_name_of_a_format() -> None:
+    context = program.commands["drift"].make_context("drift", ["--output", "./json"])
+
+    assert context.params["output_file"] == Path("json")

@@ -69,7 +69,7 @@ def test_json_mode_prints_only_json_on_stdout(run: CliRunner) -> None:
         "skipped",
         "notCompared",
     }
-    assert "--region is deprecated" in result.err
+    assert "--region is deprecated. Use --stack-region" in result.err
     assert "Queue (AWS::SQS::Queue): clean" in result.err
 
 

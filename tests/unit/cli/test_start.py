@@ -61,7 +61,7 @@ def request_completion(words: str) -> dict[str, str]:
     ("arguments", "variables", "expected"),
     [
         ("--version", {}, "driftwarden, version"),
-        ("--help", {}, "Find drift:"),
+        ("--help", {}, "With a deployment:"),
         ("drift --help", {}, "--remove-undeclared"),
         ("revert request --help", {}, "--reason"),
         ("completion zsh", {}, "zsh_complete"),

@@ -9,7 +9,7 @@ from typing import Final, Literal
 
 import click
 
-from driftwarden.cli.help import SectionedCommand
+from driftwarden.cli.help import BriefCommand
 from driftwarden.cli.options import (
     DriftAction,
     FormatOptions,
@@ -108,12 +108,16 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
 
 
 @click.command(
-    cls=SectionedCommand,
+    cls=BriefCommand,
+    rare_options=(
+        "--undeclared", "--reason", "--expires", "--concurrency", "--deployment", "--control-bucket",
+        "--reports-bucket",
+    ),
     examples={
-        "drift 'Shop-*' Billing": "Scan some stacks",
-        "drift Shop --interactive": "Respond to one finding at a time",
-        "drift --all --stack-region all": "Scan all stacks in all regions",
-        "drift --all --format sarif -o drift.sarif --fail-on high": "Fail a CI job on high or critical drift",
+        "drift --all --stack-region all": "Compare all stacks in all regions",
+        "drift 'Shop-*' Billing --interactive": "Respond to the findings of some stacks, one at a time",
+        "drift --all --ignore-file ignore.toml --fail-on high": "Fail a CI job on high or critical drift",
+        "drift --all --format sarif -o drift.sarif": "Write a file for a code scanning service",
         "drift --all --format diagnostics": "Print a summary for a bug report",
         "drift Shop --revert --only Orders:Tags --dry-run": "Preview the revert of one property",
         "drift Shop --revert --remove-undeclared": "Revert a stack, and remove what was added to it",
@@ -123,9 +127,9 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
         1: "Drift, or an error. With --accept or --revert: an error.",
         2: "Something could not be compared. With --revert: drift remains.",
     },
-)
+)  # fmt: skip
 @click.argument("stacks", nargs=-1, metavar="[STACK|ID]...")
-@click.option("--all", "all_stacks", is_flag=True, help="Scan all stacks.")
+@click.option("--all", "all_stacks", is_flag=True, help="Compare all stacks.")
 @stack_regions_option
 @json_option
 @click.option(
@@ -137,7 +141,7 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
 @click.option(
     "--strict",
     is_flag=True,
-    help="Scan cdkd stacks like CloudFormation stacks: use the snapshot, and count every finding as drift.",
+    help="Treat cdkd stacks like CloudFormation stacks: use the snapshot, and count every finding as drift.",
 )
 @deployment_option
 @ignore_file_option
@@ -145,15 +149,15 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
     "--only",
     multiple=True,
     metavar="ID|RESOURCE[:PATH]",
-    help="Scan, accept or revert only this finding, resource or property; may be repeated. RESOURCE is a "
-    "logical id or a construct path.",
+    help="Only this finding, resource or property. It may be repeated, and also limits --accept and "
+    "--revert. RESOURCE is a logical id, or a CDK construct path such as Shop/Orders.",
 )
 @click.option(
     "--format",
     "output_format",
     type=click.Choice(_OUTPUT_FORMATS),
     metavar="NAME",
-    help=f"Output format: {', '.join(_OUTPUT_FORMATS)}. The last has no names or values, so you can post it.",
+    help=f"One of: {', '.join(_OUTPUT_FORMATS)}. The last has no names or values, so you can post it.",
 )
 @output_option
 @fail_on_option
@@ -172,11 +176,11 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
     callback=_parse_expiry,
     help="With --accept: the last day (UTC) on which the values are accepted.",
 )
-@click.option("--revert", is_flag=True, help="Set the live values back to the expected values.")
+@click.option("--revert", is_flag=True, help="Undo the edits with your own credentials.")
 @click.option(
     "--remove-undeclared",
     is_flag=True,
-    help="With --revert: also remove undeclared values and additions.",
+    help="With --revert: also remove what was added. This covers undeclared values and additions.",
 )
 @click.option("--dry-run", is_flag=True, help="With --accept or --revert: only print the plan.")
 @click.option(
@@ -187,19 +191,21 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
     metavar="N",
     help="With --revert: how many resources to update at once.",
 )
-@click.option("-y", "--yes", is_flag=True, help="With --accept or --revert: skip confirmation.")
+@click.option("-y", "--yes", is_flag=True, help="With --accept or --revert: do not ask.")
 @connection_options
 @pass_options(DriftOptions)
 def drift(options: DriftOptions) -> int:
-    """Scan stacks from this computer, and print their drift.
+    """Compare stacks with their live resources.
 
-    Name stacks, patterns such as 'Shop-*', CDK construct paths or finding ids. You can omit the name if there
-    is only one stack. Nothing is changed unless you add --interactive, --revert or --accept. Each shows
-    the change and asks first.
+    Name stacks, patterns such as 'Shop-*', CDK construct paths such as Shop/Orders, or finding ids. Only
+    --interactive, --revert and --accept change anything, and they ask first.
+    \f
+
+    You can omit the name if there is only one stack.
 
     In a CloudFormation stack, any finding that is not accepted or ignored causes exit status 1. In a cdkd
     stack, only changed values, deleted resources and critical findings do, unless you add --strict.
-    """
+    """  # noqa: D301 - click ends the help at the form feed, and the command reference has the rest.
     from driftwarden.cli.commands.drift.run import run_drift
 
     return run_drift(options)

@@ -8,7 +8,13 @@ from pathlib import Path
 import click
 
 from driftwarden.cli.help import DocumentedCommand
-from driftwarden.cli.options import ConnectionOptions, connection_options, pass_options, stack_regions_option
+from driftwarden.cli.options import (
+    ConnectionOptions,
+    OutputPath,
+    connection_options,
+    pass_options,
+    stack_regions_option,
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,7 +43,7 @@ class InitOptions(ConnectionOptions):
 @click.option(
     "-o",
     "--output",
-    type=click.Path(dir_okay=False, path_type=Path),
+    type=OutputPath(dir_okay=False, path_type=Path),
     help="File to create. Default: watched-stacks.toml, in infra/ if that exists.",
 )
 @stack_regions_option

@@ -31,8 +31,8 @@ class ScanOptions(DeploymentOptions):
 @click.command(
     cls=DocumentedCommand,
     examples={
-        "scan": "Scan all watched stacks",
-        "scan Shop --account 444455556666": "Scan one stack of a member account",
+        "scan": "Scan all of the deployment's stacks",
+        "scan Shop --account 444455556666": "Scan one stack of another account",
     },
     exit_statuses={
         0: "No drift.",
@@ -47,10 +47,11 @@ class ScanOptions(DeploymentOptions):
 @deployment_options
 @pass_options(ScanOptions)
 def scan(options: ScanOptions) -> int:
-    """Make the deployment scan now, and print the results.
+    """Run the deployed scanners now, and print the results.
 
-    Name the stacks to scan, in any account and region. Without names, all watched stacks are scanned.
-    To scan with your own credentials instead, use `drift`.
+    The scanners are the deployment's Lambda functions. Name the stacks to scan, in any account and region.
+    Without names, they scan all of the deployment's stacks. To compare stacks with your own credentials
+    instead, use `drift`.
 
     `status` shows the results at once. Alerts follow within a few minutes.
     """

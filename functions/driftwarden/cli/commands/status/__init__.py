@@ -9,6 +9,7 @@ import click
 from driftwarden.cli.help import DocumentedCommand
 from driftwarden.cli.options import (
     FormatOptions,
+    OutputPath,
     ScannerDataOptions,
     check_interactive,
     interactive_option,
@@ -79,7 +80,7 @@ class StatusOptions(ScannerDataOptions, FormatOptions):
 @click.option(
     "-o",
     "--output",
-    type=click.Path(writable=True),
+    type=OutputPath(writable=True),
     help="Write to a file. For html, name a FOLDER/ to also get each stack's page.",
 )
 @interactive_option
