@@ -63,6 +63,9 @@ class StackSource(Protocol):
     def get_construct_paths(self, ref: StackRef) -> Mapping[str, str]:
         """Return the construct paths of a stack's resources by logical id; empty text where unknown."""
 
+    def list_resources(self, ref: StackRef) -> list[ResourceState]:
+        """Return a stack's resources, of which only the ids and types may be used. Raises StateError."""
+
     def load(self, ref: StackRef) -> StackState:
         """Load a stack's declared resources and their acceptances.
 

@@ -135,6 +135,10 @@ class StateStore(StackSource):
             return {}
         return {name: record.construct_path for name, record in records.items()}
 
+    def list_resources(self, ref: StackRef) -> list[ResourceState]:
+        stored, document = self._fetch(ref)
+        return list(read_document(document, ref, stored.origin).records.values())
+
     def load(self, ref: StackRef) -> StackState:
         """Load a stack's state from S3.
 

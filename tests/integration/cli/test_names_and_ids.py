@@ -14,7 +14,7 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.fleet.deployment.lookup import StackScanTarget
 from driftwarden.gate.client import ApprovalClient
-from tests.support.cli.runner import CliResult
+from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.cloudformation.account import CUSTOM, REGION, SHOP, Account
 
 STACK = StackId.from_ref(SHOP, "123456789012")
@@ -111,3 +111,72 @@ def test_id_in_place_of_a_stack_selects_only_its_finding(run: Run, account: Acco
     assert [finding["id"] for finding in kept] == [ID]
     assert run("drift {} --accept --yes", ID).status == 0
     assert account.find_drift() == ["Jobs:Tags.added"]
+
+
+def test_stack_that_is_not_watched_is_not_taken_for_a_typo(
+    run: Run, account: Account, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("REPORTS_BUCKET")
+    account.cfn.deploy("Webshop", {"Lookup": CUSTOM})
+    for command in ("scan", "explain"):
+        result = invoke_cli_without_capsys(command, "Webshop")
+        assert (result.status, "Did you mean" in result.err) == (1, False), result.err
+        assert "exists, but is not watched" in result.err
+        assert "driftwarden init Webshop" in result.err
+
+
+def test_new_file_is_not_offered_for_a_deploy_that_deletes_scanners(run: Run, account: Account) -> None:
+    account.cfn.deploy("Webshop", {"Lookup": CUSTOM})
+    text = run("init {}", "Webshop").out
+    assert ("would delete the scanners of Shop." in text, "make deploy" in text) == (True, False)
+    assert "make deploy" in run("init Shop {} -o both.toml", "Webshop").out
+
+
+def test_resource_is_found_by_its_physical_name_or_arn(run: Run, account: Account) -> None:
+    name = account.url.rpartition("/")[2]
+    expected = run("explain {} Jobs", "Shop").out
+    assert "VisibilityTimeout" in expected
+    for argument in (name, account.url, f"arn:aws:sqs:{REGION}:123456789012:{name}", f"Shop {name}"):
+        assert run("explain {}", argument).out == expected, argument
+    assert run("explain {} --json", name).reports["VisibilityTimeout"] == 90
+    for argument in (
+        f"sns:{REGION}:123456789012",
+        "sqs:eu-west-1:123456789012",
+        f"sqs:{REGION}:999999999999",
+    ):
+        result = run("explain {}", f"arn:aws:{argument}:{name}")
+        assert (result.status, result.out, "was not found" in result.err) == (1, "", True), argument
+
+
+def test_physical_name_needs_no_access_to_the_stack(run: Run, account: Account) -> None:
+    account.cfn.errors |= dict.fromkeys(("ListStackResources", "GetTemplate"), "AccessDenied")
+    result = run("explain {}", account.url.rpartition("/")[2])
+    assert ("VisibilityTimeout" in result.out, "not live values" in result.err) == (True, True)
+
+
+def test_arn_of_a_stack_means_the_stack(run: Run) -> None:
+    arn = f"arn:aws:cloudformation:{REGION}:123456789012:stack/Shop/1"
+    assert run("explain {}", arn).out.startswith("Shop in us-east-1 of account")
+
+
+def test_physical_name_needs_no_deployment(account: Account) -> None:
+    account.deploy_queue()
+    account.set_timeout(90)
+    assert "VisibilityTimeout" in account.run("explain", account.url.rpartition("/")[2]).out
+    assert "Nothing watches Shop" in account.run("explain", "Shop").err
+
+
+def test_resources_that_share_a_name_are_all_explained(account: Account) -> None:
+    role = ("AWS::IAM::Role", "worker", {})
+    profile = ("AWS::IAM::InstanceProfile", "worker", {})
+    group = ("AWS::Logs::LogGroup", "/aws/lambda/worker", {})
+    account.cfn.deploy("Shop", {"Role": role, "Profile": profile, "Logs": group})
+
+    def list_types(name: str) -> list[str]:
+        text = account.run("explain", name).out
+        return [kind for kind, _, _ in (role, profile, group) if kind in text]
+
+    assert list_types("worker") == [role[0], profile[0]]
+    assert list_types("arn:aws:iam::123456789012:role/team/worker") == [role[0]]
+    assert list_types("/aws/lambda/worker") == [group[0]]
+    assert "Use one of: Shop Profile" in account.run("explain", "worker", "--json").err

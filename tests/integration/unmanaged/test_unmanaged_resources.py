@@ -12,6 +12,7 @@ import pytest
 
 from driftwarden.core.errors import PublishError
 from driftwarden.reports.storage.keys import build_history_key, build_watchlist_key
+from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.memory.commands import run, run_status
 from tests.support.memory.fixtures import memory_environment  # noqa: F401
@@ -82,6 +83,7 @@ def test_harmless_resource_is_one_low_finding_without_an_alert(
     assert "Queue-jobs" in status
     assert status.endswith("\n2 open finding(s): 0 in 0 of 1 stack(s), and 2 in no stack.\n")
     assert "2 open finding(s) in resources that belong to no stack." in run_status("no_stack")
+    assert "Queue-jobs" in invoke_cli_without_capsys("explain", "jobs").out
     assert "2 open findings: 0 in 0 of " in run_status("--format", "html")
     assert run("drift", "--all", "--source", "cloudformation").status == 0
 

@@ -121,3 +121,65 @@ def test_allows_reverts_in_every_table(run: CliRunner, names: tuple[str, ...]) -
     put_state("Billing", {})
     run("init", *names, "--allow-reverts")
     assert {table.revert for table in load_config(CONFIG).tables} == {True}
+
+
+@pytest.mark.parametrize("pattern", ["Shop-*", f"{ACCOUNT}/Shop-*"])
+def test_pattern_writes_a_fleet_with_the_secrets_of_its_stacks(run: CliRunner, pattern: str) -> None:
+    secret = boto3.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)["ARN"]
+    put_state("Shop-Api", build_resources("secretsmanager:db"))
+    put_state("Billing", {})
+    put_state("Other", build_resources("secretsmanager:gone"))
+    result = run("init", pattern, "Billing")
+    assert (result.status, "gone" in result.err, "for 2 stack(s)" in result.out) == (0, False, True)
+    assert load_config(CONFIG).model_dump(exclude_unset=True) == {
+        "defaults": {},
+        "stacks": [{"name": "Billing", "region": REGION, "source": "cdkd"}],
+        "fleets": [{"name": "shop", "include": ["Shop-*"], "regions": [REGION], "secrets": [secret]}],
+    }
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "names"),
+    [
+        ("Shop", "Webshop", ["Shop", "Webshop"]),
+        ("Shop", "Web*", ["Shop", "web"]),
+        ("Shop*", "Webshop", ["Webshop", "shop"]),
+        ("Shop*", "*shop", ["shop", "shop-2"]),
+    ],
+)
+def test_further_name_prints_what_to_append(
+    run: CliRunner, first: str, second: str, names: list[str]
+) -> None:
+    put_state("Shop", {})
+    put_state("Webshop", {})
+    run("init", first)
+    before = CONFIG.read_text()
+    result = run("init", second)
+    assert (result.status, CONFIG.read_text()) == (1, before)
+    assert ("Append the lines" in result.err, "--output" in result.err) == (True, False)
+    CONFIG.write_text(before + result.out)
+    assert [table.name for table in load_config(CONFIG).tables] == names
+
+
+@pytest.mark.parametrize(("first", "second"), [("Shop", "Shop"), ("*", "Shop"), ("*", "Sh*"), ("Sh*", "Sh*")])
+def test_covered_stack_is_not_added_again(run: CliRunner, first: str, second: str) -> None:
+    put_state("Shop", {})
+    run("init", first)
+    result = run("init", second)
+    assert (result.out, f"already covers {second}" in result.err) == ("", True)
+
+
+@pytest.mark.parametrize(
+    "table",
+    [
+        '[[stacks]]\nname = "Shop"\nregion = "eu-west-1"\nsource = "cdkd"',
+        f'[[stacks]]\nname = "Shop"\nregion = "{REGION}"\nsource = "cloudformation"',
+        f'[[stacks]]\nname = "Shop"\nregion = "{REGION}"\nsource = "cdkd"\nrole_arn = "other"',
+        '[[fleets]]\nname = "members"\nrole_arns = ["other"]',
+        '[[fleets]]\nname = "members"\norganization_id = "o-0123456789"',
+    ],
+)
+def test_stack_of_the_same_name_elsewhere_covers_nothing(run: CliRunner, table: str) -> None:
+    put_state("Shop", {})
+    CONFIG.write_text(table)
+    assert 'name = "Shop"' in run("init", "Shop").out

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from driftwarden.cli.lookup.physical_names import has_physical_name
 from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
 from driftwarden.cli.lookup.states import list_logical_ids
 from driftwarden.core.construct_paths import find_logical_id
@@ -32,8 +33,8 @@ def find_resource_stack(search: StackSearch, target: str, resource: str) -> Stac
     store = search.sources.stores[root.source]
 
     def has_resource(ref: StackRef) -> bool:
-        logical_ids = list_logical_ids(store.load(ref))
-        return find_logical_id(resource, logical_ids) in logical_ids
+        state = store.load(ref)
+        return _find_in_stack(state, resource) in list_logical_ids(state)
 
     nested = store.list_nested(root)
     if not nested or has_resource(root):
@@ -47,8 +48,24 @@ def find_resource_stack(search: StackSearch, target: str, resource: str) -> Stac
     return found[0]
 
 
+def _find_in_stack(state: StackState, name: str) -> str:
+    """Return the logical id for a name of `find_logical_id`, a physical name or an ARN, or else `name`."""
+    logical_ids = list_logical_ids(state)
+    logical_id = find_logical_id(name, logical_ids)
+    if logical_id in logical_ids:
+        return logical_id
+    matches = [
+        key
+        for key, item in state.records.items()
+        if has_physical_name(item.resource_type, item.physical_id, name)
+    ]
+    if len(matches) > 1:
+        raise UsageError(f"{name} is ambiguous. Use one of: {', '.join(sorted(matches))}.")
+    return next(iter(matches), name)
+
+
 def get_readable_resource(state: StackState, logical_id: str) -> ResourceState:
-    """Look up a resource that can be read from AWS. See `find_logical_id` for the names.
+    """Look up a resource that can be read from AWS. See `_find_in_stack` for the names.
 
     Raises:
         StateUnreadable: Its state entry is malformed.
@@ -56,7 +73,7 @@ def get_readable_resource(state: StackState, logical_id: str) -> ResourceState:
         ReadError: Its type is never read, for example a custom resource.
     """
     stack = state.ref.name
-    logical_id = find_logical_id(logical_id, list_logical_ids(state))
+    logical_id = _find_in_stack(state, logical_id)
     record = state.records.get(logical_id)
     if record is None:
         for row in state.unreadable:

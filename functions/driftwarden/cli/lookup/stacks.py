@@ -66,7 +66,7 @@ class StackSearch:
         if names:
             return self._select_by_names(names, nested=nested)
 
-        refs = self.sources.search(_list_stacks)
+        refs = self.list_all()
         if all_stacks and self.coverage.failures:
             return refs
         if not refs:
@@ -74,6 +74,10 @@ class StackSearch:
         if all_stacks:
             return refs
         return self._select_by_name(_get_only_root_name(refs), nested=nested)
+
+    def list_all(self) -> list[StackRef]:
+        """Return every stack, including nested ones. Check `coverage.failures`."""
+        return self.sources.search(_list_stacks)
 
     def select_one(self, name: str) -> StackRef:
         """Return the one stack that a name selects. Raises like `select`."""
@@ -99,7 +103,7 @@ class StackSearch:
         if names:
             refs = self.select(names)
         else:
-            refs = self.sources.search(_list_stacks)
+            refs = self.list_all()
         ids = [target for target in targets if is_finding_id(target)]
         if not ids:
             return self._find_owner_of_path(targets[0], refs)

@@ -9,6 +9,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.rules.exclusions import find_exclusion
+from driftwarden.core.stack_query import StackQuery
 from driftwarden.fleet.deployment.lookup import has_own_name
 from driftwarden.fleet.deployment.status import (
     EstateStatus,
@@ -20,6 +21,7 @@ from driftwarden.fleet.report.document import (
     UnreadableSource,
     UnwatchedItem,
 )
+from driftwarden.state.keys import DEFAULT_PREFIX
 
 
 def check_account(
@@ -61,6 +63,14 @@ def check_account(
                 )
             )
     _mark_destroyed(status, listings, own_rows)
+
+
+def find_existing_stacks(clients: Clients, query: StackQuery, regions: Collection[str]) -> list[StackId]:
+    """Return the caller's stacks that match, in these regions and cdkd's default bucket. Skip what fails."""
+    state = StateSource(state_prefix=DEFAULT_PREFIX, include=(), is_required=False)
+    listings = [_list_stacks(source, clients) for source in _list_sources(state, regions, [])]
+    stacks = {StackId.from_ref(ref, clients.account_id) for listing in listings for ref in listing.refs}
+    return sorted(filter(query.matches, stacks))
 
 
 def _list_sources(

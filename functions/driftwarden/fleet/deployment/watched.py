@@ -1,8 +1,8 @@
-"""Which stacks a deployment watches, and why it does not watch another. Only stored data is read."""
+"""Which stacks a deployment watches, and why it does not watch another."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from fnmatch import fnmatchcase
 from functools import cached_property
 
@@ -11,6 +11,7 @@ from driftwarden.core.errors import StackNotWatched
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.fleet.deployment.account_check import find_existing_stacks
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.fleet.discovery.sources import FleetDefinition
@@ -70,13 +71,32 @@ class WatchedStacks:
         return format_cli_command(DEFAULT_DEPLOYMENT, *arguments)
 
     def build_unknown_error(self, query: StackQuery) -> StackNotWatched:
-        """Return the error for a query that matches no watched stack. It says why, and suggests a name."""
+        """Return the error for a query that matches no watched stack. It says why, and what to do."""
         known = {*self.listed, *self.discovered, *self.reports.list_stacks(HISTORIES)}
+        if stack := self._find_existing(query, known):
+            return StackNotWatched(" ".join(self._explain_existing(stack)))
         others = [stack for stack in known if not query.matches(stack)]
         sentences = [query.describe_unknown(others)]
         if not is_finding_id(query.name):
             sentences.extend(self.explain_unwatched(query))
         return StackNotWatched(" ".join(sentences))
+
+    def _find_existing(self, query: StackQuery, known: Collection[StackId]) -> StackId | None:
+        """Return a matching stack of the deployment's account, from the regions that it has stacks in."""
+        if self.deployment is None or is_finding_id(query.name):
+            return None
+        clients = self.deployment.clients
+        regions = {stack.region for stack in known if stack.account == clients.account_id and stack.region}
+        stacks = find_existing_stacks(clients, query, query.regions or {clients.region, *regions})
+        return next(iter(stacks), None)
+
+    def _explain_existing(self, stack: StackId) -> Iterator[str]:
+        yield f"{stack.description} exists, but is not watched."
+        yield from self.explain_unwatched(StackQuery.from_stack(stack))
+        arguments = f"{stack.ref.root.name} --stack-region {stack.region}"
+        if self.listed and not self.find_target(stack):
+            yield f"`driftwarden init {arguments}` says how to add it."
+        yield f"`driftwarden drift {arguments}` compares it once."
 
     def explain_unwatched(self, query: StackQuery) -> Iterator[str]:
         """Yield sentences that say why no stack of this name is watched, and what to do."""

@@ -192,7 +192,9 @@ def _format_age(status: FindingStatus | None) -> str:
         return ""
     if status.state == "new":
         return status.state
-    text = f"{status.state} since {status.since}, first seen {status.first_seen}"
+    text = f"first seen {status.first_seen}"
+    if status.since != status.first_seen or status.state != "persisting":
+        text = f"{status.state} since {status.since}, {text}"
     if status.count > 1:
         text += f", seen {status.count:,} times"
     return text

@@ -12,7 +12,7 @@
     const isFiltered = Boolean(text || level || type);
     let count = 0;
     for (const row of rows) {
-      const title = row.closest(".group")?.firstElementChild.firstElementChild.textContent ?? "";
+      const title = row.closest(".group")?.firstElementChild.textContent ?? "";
       const matches = (!level || row.dataset.level === level) && (!type || row.dataset.type === type)
         && (!text || (title + " " + row.textContent).toLowerCase().includes(text));
       row.hidden = !matches;

@@ -117,6 +117,18 @@ class CloudFormationSource(StackSource):
             return {}
         return {name: get_construct_path(declaration) for name, declaration in resources.items()}
 
+    def list_resources(self, ref: StackRef) -> list[ResourceState]:
+        contents = self.get_catalog(ref.region).get_contents(self._describe_lineage(ref)[-1])
+        return [
+            ResourceState(
+                logical_id=logical_id,
+                resource_type=summary["ResourceType"],
+                physical_id=summary.get("PhysicalResourceId", ""),
+                properties={},
+            )
+            for logical_id, summary in contents.list_resources().items()
+        ]
+
     def load(self, ref: StackRef) -> StackState:
         return self._complete_state(self._load_declared(ref))
 

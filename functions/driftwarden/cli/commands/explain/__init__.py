@@ -33,12 +33,13 @@ class ExplainOptions(ScannerDataOptions):
     cls=DocumentedCommand,
     examples={
         "explain 3f0c6b5d6a1e-4d0f8f1d92b7c05e6a13f8d4": "Explain the finding in an alert",
+        "explain shop-orders": "Explain a resource, by its physical name or its ARN",
         "explain Shop": "Find out why a stack did not alert",
         "explain Shop Orders --verbose": "Show how each value of a resource was compared",
         "explain Shop Orders --json": "Print a resource's live values",
     },
 )
-@click.argument("target", metavar="ID|CONSTRUCT_PATH|STACK")
+@click.argument("target", metavar="ID|NAME|ARN|STACK")
 @click.argument("resource", default="", metavar="[LOGICAL_ID]")
 @account_option
 @stack_regions_option
@@ -52,9 +53,9 @@ class ExplainOptions(ScannerDataOptions):
 def explain(options: ExplainOptions) -> int:
     """Show a finding's values, who made the edit, and how to respond.
 
-    Name a finding's id, a stack and a logical id, or a CDK construct path. An id is enough for any account
-    and region that the deployment watches, and shows only that finding. --verbose shows the whole resource,
-    and why each value is or is not a finding.
+    Name a finding's id, or a resource: by its physical name, its ARN, its CDK construct path, or its stack
+    and logical id. An id is enough for any account and region that the deployment watches, and shows only
+    that finding. --verbose shows the whole resource, and why each value is or is not a finding.
 
     If you name only a stack, it shows whether the stack is watched, its last scan, and why each finding did
     or did not alert.

@@ -7,6 +7,7 @@ The author comes from the scanner's finding history if that has one, and otherwi
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
@@ -16,19 +17,30 @@ from driftwarden.cli.commands.explain.details import ResourceDetails
 from driftwarden.cli.commands.explain.stack import explain_stack
 from driftwarden.cli.commands.explain.text import format_explanation
 from driftwarden.cli.exit_codes import SUCCESS
-from driftwarden.cli.lookup.findings import StoredFinding, find_finding
+from driftwarden.cli.lookup.findings import StoredFinding, find_finding, load_stored_finding
+from driftwarden.cli.lookup.physical_names import ARN, find_named_resources
 from driftwarden.cli.lookup.resources import get_readable_resource
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket, open_event_history
 from driftwarden.cli.lookup.selectors import scan_for_findings
 from driftwarden.cli.lookup.sources import switch_source
-from driftwarden.cli.lookup.stacks import identifies_stack
+from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, ReadError, UsageError
+from driftwarden.core.errors import (
+    ConfigurationError,
+    DeploymentNotFound,
+    DriftwardenError,
+    PublishError,
+    ReadError,
+    StackNotWatched,
+    StateNotFound,
+    UsageError,
+)
 from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.findings import Finding, StackReport
+from driftwarden.core.formatting.names import format_untrusted, join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     DeletedResource,
@@ -40,6 +52,7 @@ from driftwarden.core.model import (
     StackState,
     UnsupportedResource,
 )
+from driftwarden.core.stack_query import is_pattern
 from driftwarden.findings.model.edits import Author
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.findings.model.history import FindingHistory
@@ -62,6 +75,9 @@ from driftwarden.secrets.output.moved import mask_moved_secrets
 from driftwarden.secrets.output.physical_ids import mask_physical_id
 
 _REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket")
+_MAX_EXPLAINED: Final = 3
+"""Resources can share a name, as a bucket and its policy do."""
+_MAX_CHOICES: Final = 10
 
 
 def run_explain(options: ExplainOptions) -> int:
@@ -70,28 +86,107 @@ def run_explain(options: ExplainOptions) -> int:
     If the stack of a stored finding cannot be read, for example in another account, the scanner's report is
     shown instead of a new scan.
 
-    The option `target` is a finding id, a resource's construct path, or a stack. With a stack, `resource` is
-    a logical id, a construct path or a finding id.
+    The option `target` is a finding id, a stack, or a resource's construct path, physical name or ARN. With a
+    stack, `resource` is a finding id or any name of a resource.
 
     Returns:
         Exit code 0, even if the resource has drifted.
     """
+    options = _apply_arn(options)
     session = create_session(options, prints_document=options.as_json, regions=options.regions)
-    if not options.resource and not identifies_stack(options.target):
-        if options.as_json:
-            raise UsageError("Name a finding id, a construct path, or a stack and a logical id.")
+    target = options.target
+    if options.resource or is_finding_id(target):
+        return _explain_selected(session, options)
+    if ARN.fullmatch(target):
+        return _explain_named(session, options, UsageError(f"{format_untrusted(target)} was not found."))
+    if options.as_json and not identifies_stack(target):
+        advice = "For --json, name a resource or a finding's id."
+        return _explain_named(session, options, UsageError(advice))
+
+    try:
+        if identifies_stack(target):
+            return _explain_selected(session, options)
         return explain_stack(session, options)
+    except (StackNotWatched, DeploymentNotFound, StateNotFound) as error:
+        if is_pattern(target):
+            raise
+        # A physical name can look like the name of a stack, or like a construct path: `/aws/lambda/worker`.
+        return _explain_named(session, options, error)
+
+
+def _apply_arn(options: ExplainOptions) -> ExplainOptions:
+    """Take the account and the region from an ARN, and replace a stack's ARN with its name."""
+    arn = ARN.fullmatch(options.target)
+    if arn is None:
+        return options
+    if arn["region"]:
+        options = replace(options, regions=(arn["region"],))
+    if arn["service"] == "cloudformation" and arn["resource"].startswith("stack/"):
+        return replace(options, target=f"{arn['account']}/{arn['resource'].split('/')[1]}")
+    return replace(options, account=options.account or arn["account"])
+
+
+def _explain_selected(session: CommandSession, options: ExplainOptions) -> int:
+    """Explain what an id, a construct path, or a stack and a resource select."""
     if options.account:
-        raise UsageError("--account applies only to a stack. For a resource, name its finding's id.")
-    return _explain_resource(session, options)
-
-
-def _explain_resource(session: CommandSession, options: ExplainOptions) -> int:
-    """Scan the resource, and print it with its history. If the scan fails, use the stored report."""
+        raise UsageError("--account applies only to a stack or a physical name. Name the finding's id.")
     bucket = find_reports_bucket(session)
     stored = _find_stored(session, options, bucket)
+    return _explain_resource(
+        session, options, bucket, stored, stored.id or options.resource or options.target
+    )
+
+
+def _explain_named(session: CommandSession, options: ExplainOptions, error: DriftwardenError) -> int:
+    """Explain each resource with the physical name or ARN. If there is none, raise `error` with more text."""
+    search = StackSearch(session, [options.target])
+    resources = find_named_resources(session, search, options.target, options.account)
+    if resources is None:
+        raise error
+    if not resources:
+        raise type(error)(f"{error} {_describe_search(session, options, search, error)}")
+    if len(resources) > _MAX_EXPLAINED or (options.as_json and len(resources) > 1):
+        choices = [
+            f"{item.stack.name} {item.logical_id} --stack-region {item.stack.region}" for item in resources
+        ]
+        raise UsageError(f"Several resources have this name. Use one of: {join_names(choices, _MAX_CHOICES)}")
+
+    bucket = find_reports_bucket(session)
+    for resource in resources:
+        stored = StoredFinding(resource.stack)
+        if bucket:
+            with suppress(PublishError):  # The search has warned of it.
+                stored = load_stored_finding(session, bucket, resource.stack, resource.finding_id)
+        # With an id as the target, cdkd's state is read where the scanner read it.
+        selected = replace(options, target=resource.finding_id)
+        _explain_resource(session, selected, bucket, stored, resource.logical_id)
+    return SUCCESS
+
+
+def _describe_search(
+    session: CommandSession, options: ExplainOptions, search: StackSearch, error: DriftwardenError
+) -> str:
+    """Say that no resource has the name, and where the search has not looked."""
+    if options.account not in ("", session.clients.account_id):
+        return f"No finding names such a resource. To search account {options.account}, add --role-arn."
+    problem = "It is no physical name or ARN in the stacks that were searched."
+    if isinstance(error, StateNotFound):  # It names the places already.
+        return problem
+    return str(search.sources.build_not_found_error(problem))
+
+
+def _explain_resource(
+    session: CommandSession,
+    options: ExplainOptions,
+    bucket: ReportBucket | None,
+    stored: StoredFinding,
+    name: str,
+) -> int:
+    """Scan the resource, and print it with its history. If the scan fails, use the stored report.
+
+    `name` is a finding's id, which limits the output to that finding, or a name of the resource.
+    """
     stack = stored.stack
-    name = stored.id or options.resource or options.target
     settings = add_snapshots(session, ScanSettings(undeclared="drift", strict=True), bucket)
 
     try:

@@ -30,9 +30,13 @@ class InitOptions(ConnectionOptions):
 
 @click.command(
     cls=DocumentedCommand,
-    examples={"init --subscribe ops@example.com": "Watch this region's stacks, and send alerts by email"},
+    examples={
+        "init --subscribe ops@example.com": "Watch this region's stacks, and send alerts by email",
+        "init 'Shop-*'": "Watch the current and future stacks that match",
+        "init Billing": "If the file exists, print what to add to it",
+    },
 )
-@click.argument("stacks", nargs=-1, metavar="[STACK]...")
+@click.argument("stacks", nargs=-1, metavar="[STACK|PATTERN]...")
 @click.option(
     "--subscribe",
     multiple=True,
@@ -53,11 +57,11 @@ def init(options: InitOptions) -> int:
     """Write a configuration file, from which `make deploy` creates a deployment.
 
     Without names, the deployment will watch all current and future stacks of the regions that this command
-    searches. With names, it will watch only those, each with its own Lambda function. You do not need this
-    command if you use the single template.
+    searches. A pattern limits that fleet to the stacks that match. A name gives that stack its own Lambda
+    function. You do not need this command if you use the single template.
 
     The file lists the secrets that the stacks reference, for you to review. The command reads no secret
-    value, and never overwrites a file.
+    value. It never changes a file: if the file exists, it prints the tables to append, and exits with 1.
     """
     from driftwarden.cli.commands.init.run import run_init
 

@@ -3,26 +3,32 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
-from itertools import chain
+from dataclasses import dataclass, replace
+from itertools import chain, count
 from pathlib import Path
 from typing import Final, TypeAlias
 
 from driftwarden.cli.commands.init import InitOptions
+from driftwarden.cli.commands.init.existing_file import ExistingFile
 from driftwarden.cli.commands.init.secret_access import build_secret_settings, find_state_key
-from driftwarden.cli.exit_codes import SUCCESS
+from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.lookup.states import load_states
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import ConfigurationError, StateError, UsageError
+from driftwarden.core.formatting.names import join_names
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.core.settings import SUBSCRIBER_FORMAT
-from driftwarden.core.stack_query import ALL_REGIONS
-from driftwarden.fleet.deployment.lookup import find_deployment
+from driftwarden.core.stack_query import ALL_REGIONS, StackQuery, is_pattern
+from driftwarden.core.text_files import read_text
+from driftwarden.core.toml_file import parse_toml
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment
+from driftwarden.fleet.discovery.sources import FleetDefinition
 from driftwarden.state.keys import DEFAULT_PREFIX
 
 _HEADER: Final = """# Written by `driftwarden init`. All settings: docs/reference/configuration.md
@@ -33,6 +39,20 @@ _DEFAULT_FILE: Final = Path("infra/watched-stacks.toml")
 """The file that `make deploy` reads unless it is given another."""
 
 _Settings: TypeAlias = dict[str, Sequence[str] | bool]
+_Table: TypeAlias = tuple[str, _Settings]
+"""A header such as `[[stacks]]`, and the settings below it."""
+_REFERENCE: Final = "docs/reference/configuration.md"
+_MAX_NAMES: Final = 10
+_MAX_FLEET_NAME_LENGTH: Final = 30
+
+
+@dataclass(frozen=True, slots=True)
+class _Selection:
+    """The stacks to list, and the fleet's patterns with the stacks that match now. No pattern, no fleet."""
+
+    listed: Sequence[StackRef]
+    patterns: Sequence[str]
+    discovered: Sequence[StackRef]
 
 
 def run_init(options: InitOptions) -> int:
@@ -42,48 +62,128 @@ def run_init(options: InitOptions) -> int:
         UsageError: The file exists, a subscriber is invalid, the template is deployed or no stack matches.
         StateError: The stacks cannot be listed.
     """
-    session = create_session(options, regions=options.regions)
     path = options.output or _get_default_path()
-    if path.exists():
-        raise UsageError(f"{path} already exists and was not changed. Name another file with --output.")
+    session = create_session(options, prints_document=path.exists(), regions=options.regions)
+    if path.exists() and not options.stacks:
+        raise UsageError(
+            f"{path} already exists and was not changed. To add a stack, run `driftwarden init STACK`."
+        )
     for subscriber in options.subscribe:
         try:
             SUBSCRIBER_FORMAT.validate(subscriber)
         except ValueError as error:
             raise UsageError(f"--subscribe: {error}.") from error
+    deployment = None
     with suppress(ConfigurationError):  # `make deploy` checks again.
-        find_deployment(session.clients).refuse_template()
+        deployment = find_deployment(session.clients)
+        deployment.refuse_template()
 
     search = StackSearch(session, options.stacks)
-    refs = _select_stacks(search, options.stacks)
-    if not options.stacks:
-        options = _limit_to_searched(session, options, search, refs)
-        if options.regions != tuple(search.sources.regions):
-            # cdkd's state can name more regions, whose CloudFormation stacks the fleet will watch too.
-            search.sources.regions = options.regions
-            refs = list(dict.fromkeys([*refs, *_select_stacks(search, ())]))
-    search.coverage.print_summary(refs)
+    options, selection = _select(session, options, search)
+    search.coverage.print_summary(list({*selection.listed, *selection.discovered}))
+    if path.exists():
+        _print_additions(session, options, search, selection, path)
+        return FAILED
 
-    groups: dict[StackRef, list[StackState]] = {}
-    for kind, source_refs in group_by(refs, lambda ref: ref.source).items():
-        groups |= _load_stack_groups(search.open_session(kind), source_refs)
-    text = _format_config(session, options, groups)
+    defaults: _Settings = {"alert_subscriptions": list(dict.fromkeys(options.subscribe))}
+    defaults |= _build_state_settings(session, options, [*selection.listed, *selection.discovered])
+    tables = [("[defaults]", defaults), *_build_tables(session, options, search, selection, ())]
     with path.open("x", encoding="utf-8") as file:
-        file.write(text)
+        file.write(f"{_HEADER}\n\n{_format_tables(tables)}")
 
     if not options.subscribe:
         session.out.warn("The alerts topic has no subscriber. Set alert_subscriptions in [defaults].")
-    command = "make deploy"
-    if path != _DEFAULT_FILE:
-        command += f" CONFIG={shlex.quote(str(path))}"
-    session.out.print_line(f"Wrote {path} for {len(groups)} stack(s). Review it, then run: {command}")
+    advice = _advise_on_deploy(path, deployment, tables)
+    roots = {ref.root for ref in (*selection.listed, *selection.discovered)}
+    session.out.print_line(f"Wrote {path} for {len(roots)} stack(s). {advice}")
     return SUCCESS
+
+
+def _format_deploy_command(path: Path) -> str:
+    if path == _DEFAULT_FILE:
+        return "make deploy"
+    return f"make deploy CONFIG={shlex.quote(str(path))}"
+
+
+def _advise_on_deploy(path: Path, deployment: Deployment | None, tables: Sequence[_Table]) -> str:
+    """Return the next step. A deploy deletes the scanners of each table that the new file lacks."""
+    omitted = []
+    if deployment:
+        written = {(table.get("name"), table.get("region")) for _, table in tables}
+        stacks = deployment.list_targets(StackScanTarget)
+        fleets = deployment.list_targets(FleetScanTarget)
+        omitted += [stack.name for stack in stacks if (stack.name, stack.region) not in written]
+        omitted += [f"fleet {fleet.name}" for fleet in fleets if (fleet.name, None) not in written]
+    if not omitted:
+        return f"Review it, then run: {_format_deploy_command(path)}"
+    return (
+        f"Do not deploy it as it is: that would delete the scanners of {join_names(omitted, _MAX_NAMES)}. "
+        "Copy its tables, apart from [defaults], into the file that you deployed, and deploy that one."
+    )
+
+
+def _print_additions(
+    session: CommandSession, options: InitOptions, search: StackSearch, selection: _Selection, path: Path
+) -> None:
+    """Print the tables that an existing file lacks to stdout, and what to do with them to stderr."""
+    existing = parse_toml(read_text(path), ExistingFile, source=str(path), example=_REFERENCE)
+    included = {pattern for fleet in existing.fleets for pattern in fleet.include}
+    patterns = selection.patterns
+    is_included = "*" in included or included.issuperset(patterns)
+    if is_included and all(map(existing.covers, selection.discovered)):
+        patterns = ()
+    listed = [ref for ref in selection.listed if not existing.covers(ref)]
+    if not (patterns or listed):
+        session.out.print_error(f"{path} already covers {', '.join(options.stacks)}, and was not changed.")
+        return
+
+    added = replace(selection, listed=listed, patterns=patterns)
+    tables = _build_tables(session, options, search, added, [fleet.name for fleet in existing.fleets])
+    # The file's [defaults] may be for CloudFormation only, or for another state bucket.
+    state = _build_state_settings(session, options, [*listed, *selection.discovered])
+    for _, table in tables:
+        if table.get("source") != SourceKind.CLOUDFORMATION:
+            table.update(state)
+    session.out.write_document([f"\n{_format_tables(tables)}\n".encode()], None)
+    if options.subscribe:
+        session.out.warn("Add the addresses of --subscribe to alert_subscriptions in [defaults].")
+    session.out.print_error(
+        f"{path} already exists and was not changed. Append the lines above to it, and then run: "
+        f"{_format_deploy_command(path)}",
+        "Keep all stacks in this one file. A deploy deletes the scanners of those that its file omits.",
+    )
 
 
 def _get_default_path() -> Path:
     if _DEFAULT_FILE.parent.is_dir():
         return _DEFAULT_FILE
     return Path(_DEFAULT_FILE.name)
+
+
+def _select(
+    session: CommandSession, options: InitOptions, search: StackSearch
+) -> tuple[InitOptions, _Selection]:
+    """Return the selected stacks, and the options with the regions and the source of the fleet, if any."""
+    globs = [text for text in options.stacks if is_pattern(StackQuery.parse(text).name)]
+    names = [text for text in options.stacks if text not in globs]
+    listed = []
+    if names:
+        listed = _select_stacks(search, names)
+    if names and not globs:
+        return options, _Selection(listed, (), ())
+
+    refs = _select_stacks(search, globs)
+    options = _limit_to_searched(session, options, search, refs)
+    if options.regions != tuple(search.sources.regions):
+        # cdkd's state can name more regions, whose CloudFormation stacks the fleet will watch too.
+        search.sources.regions = options.regions
+        refs = list(dict.fromkeys([*refs, *_select_stacks(search, globs)]))
+
+    # A fleet selects by name. The CDK names the stack `Prod/Shop` `Prod-Shop`, unless the app sets another.
+    patterns = list(dict.fromkeys(StackQuery.parse(text).name.replace("/", "-") for text in globs)) or ["*"]
+    fleet = FleetDefinition(include=patterns)
+    listed += [ref for ref in refs if not fleet.selects(ref)]
+    return options, _Selection(listed, patterns, list(filter(fleet.selects, refs)))
 
 
 def _select_stacks(search: StackSearch, names: Sequence[str]) -> list[StackRef]:
@@ -104,7 +204,7 @@ def _limit_to_searched(
         return options
     regions = sorted({session.clients.region, *(ref.region for ref in refs if ref.region)})
     session.out.warn(
-        f"The deployment will watch only {', '.join(regions)}. "
+        f"The fleet will watch only {', '.join(regions)}. "
         f"For every region, write the file with --stack-region {ALL_REGIONS}."
     )
     return replace(options, regions=tuple(regions))
@@ -124,27 +224,49 @@ def _load_stack_groups(session: CommandSession, refs: Sequence[StackRef]) -> dic
     return groups
 
 
-def _format_config(
-    session: CommandSession, options: InitOptions, groups: Mapping[StackRef, list[StackState]]
-) -> str:
-    """Return the file: a table for each named stack, or else one fleet that watches all stacks."""
-    defaults: _Settings = {"alert_subscriptions": list(dict.fromkeys(options.subscribe))}
-    if any(ref.source is SourceKind.CDKD for ref in groups):
-        defaults |= _build_state_settings(session, options.state_prefix)
-    parts = [_HEADER, _format_table("[defaults]", defaults)]
+def _build_tables(
+    session: CommandSession,
+    options: InitOptions,
+    search: StackSearch,
+    selection: _Selection,
+    fleet_names: Collection[str],
+) -> list[_Table]:
+    """Return a table for each listed stack, and one for the fleet, whose name is not in `fleet_names`."""
 
-    if options.stacks:
-        for ref, states in groups.items():
-            parts.append(_format_table("[[stacks]]", _build_stack_table(session, options, ref, states)))
-    else:
-        all_states = chain.from_iterable(groups.values())
-        parts.append(_format_table("[[fleets]]", _build_fleet_table(session, options, all_states)))
-    return "\n\n".join(parts) + "\n"
+    def load_groups(refs: Sequence[StackRef]) -> dict[StackRef, list[StackState]]:
+        groups: dict[StackRef, list[StackState]] = {}
+        for kind, source_refs in group_by(set(refs), lambda ref: ref.source).items():
+            groups |= _load_stack_groups(search.open_session(kind), source_refs)
+        return dict(sorted(groups.items()))
+
+    tables = [
+        ("[[stacks]]", _build_stack_table(session, options, ref, states))
+        for ref, states in load_groups(selection.listed).items()
+    ]
+    if selection.patterns:
+        fleet: _Settings = {"name": _choose_fleet_name(selection.patterns[0], fleet_names)}
+        if "*" not in selection.patterns:
+            fleet["include"] = list(selection.patterns)
+        members = chain.from_iterable(load_groups(selection.discovered).values())
+        tables.append(("[[fleets]]", fleet | _build_fleet_table(session, options, members)))
+    return tables
 
 
-def _build_state_settings(session: CommandSession, prefix: str) -> _Settings:
-    """Return the settings that locate cdkd's state, where they differ from cdkd's defaults."""
+def _choose_fleet_name(pattern: str, taken: Collection[str]) -> str:
+    """Return `shop` for `Shop-*` and `all` for `*`, with a number if that name is taken."""
+    stem = "-".join(re.findall(r"[a-z0-9]+", pattern.lower()))[:_MAX_FLEET_NAME_LENGTH] or "all"
+    names = chain([stem], (f"{stem}-{number}" for number in count(2)))
+    return next(name for name in names if name not in taken)
+
+
+def _build_state_settings(
+    session: CommandSession, options: InitOptions, refs: Sequence[StackRef]
+) -> _Settings:
+    """Return the settings that locate the stacks' cdkd state, where they differ from cdkd's defaults."""
+    if not any(ref.source is SourceKind.CDKD for ref in refs):
+        return {}
     settings: _Settings = {}
+    prefix = options.state_prefix
     bucket = session.store.control.bucket.name
     if bucket != f"cdkd-state-{session.clients.account_id}":
         settings["state_bucket"] = bucket
@@ -166,13 +288,17 @@ def _build_stack_table(
 def _build_fleet_table(
     session: CommandSession, options: InitOptions, states: Iterable[StackState]
 ) -> _Settings:
-    table: _Settings = {"name": "all"}
+    table: _Settings = {}
     if options.source:
         table["source"] = options.source.value
     if ALL_REGIONS not in options.regions:
         table["regions"] = list(options.regions)
     table["revert"] = options.allow_reverts
     return table | build_secret_settings(session, states, "the fleet")
+
+
+def _format_tables(tables: Iterable[_Table]) -> str:
+    return "\n\n".join(_format_table(header, settings) for header, settings in tables) + "\n"
 
 
 def _format_table(header: str, settings: Mapping[str, Sequence[str] | bool]) -> str:
