@@ -146,9 +146,7 @@ def _explain_named(session: CommandSession, options: ExplainOptions, error: Drif
     if not resources:
         raise type(error)(f"{error} {_describe_search(session, options, search, error)}")
     if len(resources) > _MAX_EXPLAINED or (options.as_json and len(resources) > 1):
-        choices = [
-            f"{item.stack.name} {item.logical_id} --stack-region {item.stack.region}" for item in resources
-        ]
+        choices = [_format_choice(session, resource) for resource in resources]
         raise UsageError(f"Several resources have this name. Use one of: {join_names(choices, _MAX_CHOICES)}")
 
     bucket = find_reports_bucket(session)
@@ -161,6 +159,14 @@ def _explain_named(session: CommandSession, options: ExplainOptions, error: Drif
         selected = replace(options, target=resource.finding_id)
         _explain_resource(session, selected, bucket, stored, resource.logical_id)
     return SUCCESS
+
+
+def _format_choice(session: CommandSession, resource: NamedResource) -> str:
+    """Return the arguments that select a resource. Only an id reaches one that the caller cannot read."""
+    stack = resource.stack
+    if stack.ref.is_placeholder or stack.account != session.clients.account_id:
+        return resource.finding_id
+    return f"{stack.name} {resource.logical_id} --stack-region {stack.region}"
 
 
 def _describe_search(
