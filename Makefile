@@ -68,33 +68,24 @@ SLOW_TEST_PATHS = $(filter-out $(addsuffix %,$(FAST_TESTS)),$(TEST_PATHS))
 .PHONY: help setup demo install smoke test test-slow test-all test-uncached test-runtime check lint types style template wheel dist bench mutants synth bootstrap deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
 
 help:
-	@echo 'make demo      detect, alert and revert drift on a local AWS emulator'
-	@echo 'make install   install or upgrade Driftwarden in your AWS account: make install EMAIL=you@example.com; asks first'
-	@echo '               PARAMETERS="AllowReverts=yes Regions=eu-*" sets parameters, and the others keep their values'
-	@echo 'make smoke     check what Driftwarden assumes about AWS, with a temporary deployment in your account; asks first'
-	@echo 'make test      run the unit tests, the main path of each handler, and one edit from alert to revert'
-	@echo '               ARGS="tests/unit/state -k lock" runs a selection from any test folder'
-	@echo 'make test-slow run the other integration tests and the end-to-end tests; make test-all runs both parts'
-	@echo '               make test-runtime invokes each shipped handler with the Python version and runtime client of Lambda'
-	@echo '               make test-uncached repeats the tests of AWS clients without the caches of the test suite'
-	@echo 'make check     run lint, type checks and the related tests for changed files'
-	@echo 'make lint      run ruff, mypy --strict and import-linter, and check the generated files'
-	@echo 'make template  write the CloudFormation template and its two archives to dist/cloudformation/'
-	@echo 'make dist      build and check the wheel and source distribution in dist/, and the template in dist/cloudformation/'
-	@echo '               make wheel checks only the wheel, without downloads, and keeps no file'
-	@echo 'make bench     run the benchmarks'
-	@echo 'make mutants   disable random safety conditions, and list those that no fast test notices'
-	@echo 'make synth     synthesize the CloudFormation templates into infra/cdk.out'
-	@echo 'make bootstrap prepare an AWS account and region for the CDK (once)'
-	@echo 'make deploy    deploy infra/watched-stacks.toml (or CONFIG=FILE) and delete scanner stacks that are no longer needed'
-	@echo 'make destroy   delete the deployment; reports are retained'
-	@echo 'make emulator  start a local AWS emulator for docs/tutorial.md'
-	@echo '               make emulator-stack deploys the stack of the tutorial to it, and make emulator-edit edits that stack'
-	@echo 'make invoke    run a handler locally on EVENT=events/scan-stack.json, without its writes; see events/README.md'
-	@echo 'make schemas   regenerate the schema data, JSON Schemas and reference pages'
-	@echo '               make refresh-schemas first updates cfn-lint and boto3, which contain the schemas'
-	@echo 'make lock      resolve the dependencies again'
-	@echo 'make clean     remove everything that make installed or built'
+	@echo 'Without an AWS account:'
+	@echo '  make demo       find, alert on and revert drift on a local AWS emulator'
+	@echo '  make emulator   start that emulator, for docs/tutorial.md'
+	@echo '  make test       run the fast tests'
+	@echo
+	@echo 'In your AWS account:'
+	@echo '  make smoke      check that Driftwarden works there, with a temporary'
+	@echo '                  deployment; asks first'
+	@echo '  make install    install or upgrade Driftwarden; asks first. For example:'
+	@echo '                  make install EMAIL=you@example.com PARAMETERS=AllowReverts=yes'
+	@echo
+	@echo 'With a configuration file (infra/watched-stacks.toml, or CONFIG=FILE):'
+	@echo '  make bootstrap  prepare an AWS account and region for the CDK, once'
+	@echo '  make synth      write the CloudFormation templates to infra/cdk.out'
+	@echo '  make deploy     create or update the deployment'
+	@echo '  make destroy    delete the deployment, but not its reports; asks first'
+	@echo
+	@echo 'The targets for contributors are in .github/CONTRIBUTING.md.'
 
 EMULATOR_SETUP := .emulator/.stamp .tools/.stamp .build/.stamp
 setup: .venv/.stamp $(EMULATOR_SETUP)

@@ -43,6 +43,27 @@ def test_no_target_splits_the_path_of_the_clone(clone: Path) -> None:
     assert [path for path in paths if str(clone) not in path] == []
 
 
+def test_help_lists_the_targets_for_users_and_the_contributing_page_the_others(clone: Path) -> None:
+    text = run_make(clone, "help")
+    listed = set(re.findall(r"^  make (\S+)", text, re.MULTILINE))
+    assert listed == {
+        "demo",
+        "test",
+        "emulator",
+        "smoke",
+        "install",
+        "bootstrap",
+        "synth",
+        "deploy",
+        "destroy",
+    }
+    assert max(map(len, text.splitlines())) <= 80
+
+    (targets,) = re.findall(r"^\.PHONY: (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)
+    page = (ROOT / ".github" / "CONTRIBUTING.md").read_text(encoding="utf-8")
+    assert set(targets.split()) - listed - set(re.findall(r"make ([\w-]+)", page)) == set()
+
+
 @pytest.mark.parametrize("target", ["synth", "bootstrap", "deploy"])
 @pytest.mark.parametrize("config", ["my stacks.toml", "/my files/stacks.toml"])
 def test_configuration_path_can_have_a_space(clone: Path, target: str, config: str) -> None:
