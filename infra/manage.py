@@ -19,6 +19,7 @@ import click
 from botocore.exceptions import WaiterError
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DriftwardenError
 from driftwarden.fleet.deployment.lookup import (
     MEMBER_STACK,
@@ -262,6 +263,12 @@ def delete_unused_stacks(deployment: Deployment, config: DeploymentConfig) -> No
 @click.option("-y", "--yes", is_flag=True, help="Skip the confirmation.")
 def destroy(config: Path, name: str | None, profile: str | None, region: str | None, yes: bool) -> None:
     """Delete all stacks of a deployment. Reports and their KMS key are retained."""
+    if not name and not config.exists():
+        raise ConfigurationError(
+            f"{config} does not exist. Nothing was deleted. Name the file that you deployed: "
+            "make destroy CONFIG=FILE. If you no longer have it, name the deployment: "
+            f"make destroy ARGS='--deployment {DEFAULT_DEPLOYMENT}'."
+        )
     clients = Clients(profile=profile, region=region)
     deployment = describe_deployment(clients, name or load_config(config).defaults.deployment)
     if not deployment.main.is_standalone:

@@ -12,6 +12,7 @@ from botocore.client import BaseClient
 from click.testing import CliRunner, Result
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment.lookup import describe_deployment
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
@@ -20,6 +21,7 @@ from infra.manage import (
     delete_unused_stacks,
     needs_revert_role,
     prepare_update,
+    program,
     review_permissions,
 )
 from tests.support.cli.runner import use_fake_credentials
@@ -121,6 +123,13 @@ def test_stack_whose_creation_failed_is_deleted_before_the_next_attempt(
     stacks[name] = "ROLLBACK_COMPLETE"
     prepare(revert=True)
     assert writes == [f"UpdateTerminationProtection {name}", f"DeleteStack {name}"]
+
+
+def test_destroy_without_the_file_advises_naming_it(writes: list[str], tmp_path: Path) -> None:
+    with pytest.raises(ConfigurationError, match="make destroy CONFIG=FILE") as raised:
+        program(["destroy", f"--config={tmp_path / 'missing.toml'}", "--yes"], standalone_mode=False)
+    assert "driftwarden init" not in str(raised.value)
+    assert writes == []
 
 
 def test_first_deployment_needs_no_preparation(writes: list[str], stacks: dict[str, str]) -> None:
