@@ -46,6 +46,11 @@ _MAX_REASON_LENGTH = 1200
 _REMOVALS_ADVICE = (
     'undeclared values stay unless the request has their ids, or "removals": true (--remove-undeclared)'
 )
+_USAGE = (
+    'To request a revert, use the input from the alert, such as {"findings": ["FINDING_ID"], "reason": '
+    '"undo drift"}. For a whole stack, use {"stack": "Shop", "region": "eu-west-1", "reason": "undo drift"}. '
+    "To approve or reject a plan, start the state machine whose name ends in -decide."
+)
 
 
 @logger.inject_lambda_context(clear_state=True)
@@ -63,10 +68,10 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     execution_input = environment.verifier.require_running(execution, environment.revert_arn).input
     request: RevertRequest | FindingsRequest
     if "findings" in execution_input:
-        request = parse_input(FindingsRequest, execution_input, "a request for findings")
+        request = parse_input(FindingsRequest, execution_input, "a request for findings", _USAGE)
         stack_id = find_stack_by_findings(environment, request.findings)
     else:
-        request = parse_input(RevertRequest, execution_input, "a revert request")
+        request = parse_input(RevertRequest, execution_input, "a revert request", _USAGE)
         stack_id = find_stack_by_name(environment, request)
 
     with suggest_known_stacks(environment, stack_id):

@@ -37,6 +37,11 @@ _PlanReference = Annotated[
 ]
 
 _STALE_TOKEN_CODES: Final = frozenset({"TaskDoesNotExist", "TaskTimedOut", "InvalidToken"})
+_DECISION_USAGE: Final = (
+    'Use the input from the approval request, such as {"planId": "PLAN_ID", "decision": "approve", "reason": '
+    '"checked the plan"}. To request or cancel a revert, start the state machine whose name ends in -revert.'
+)
+_CANCELLATION_USAGE: Final = 'Use an input such as {"cancel": "PLAN_ID", "reason": "no longer needed"}.'
 
 
 class DecisionInput(GateEvent):
@@ -72,14 +77,14 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 
 def _decide(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     caller = environment.verifier.require_running(execution, environment.decide_arn)
-    execution_input = parse_input(DecisionInput, caller.input, "a decision")
+    execution_input = parse_input(DecisionInput, caller.input, "a decision", _DECISION_USAGE)
     request = DecisionRequest(**execution_input.model_dump(), execution=execution)
     return _process_decision(request, caller, environment)
 
 
 def _cancel(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     caller = environment.verifier.require_running(execution, environment.revert_arn)
-    execution_input = parse_input(CancellationInput, caller.input, "a cancellation")
+    execution_input = parse_input(CancellationInput, caller.input, "a cancellation", _CANCELLATION_USAGE)
     request = DecisionRequest(**execution_input.model_dump(), decision="cancel", execution=execution)
     return _process_decision(request, caller, environment)
 

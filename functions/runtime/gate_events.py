@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any, Final, TypeVar
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StrictBool, ValidationError
 from pydantic.alias_generators import to_camel
@@ -22,6 +22,7 @@ from runtime.environment import format_validation_error
 from runtime.function import redactor
 
 E = TypeVar("E", bound=BaseModel)
+_WRONG_FIELD_ERRORS: Final = frozenset({"missing", "extra_forbidden"})
 
 
 def require_format(is_valid: Callable[[str], object], problem: str) -> AfterValidator:
@@ -137,13 +138,15 @@ class RunInput(RevertRequest, StackFieldsMixin):
         return build_run_name(self.stack, self.plan_id, self.number)
 
 
-def parse_input(model: type[E], raw: Any, description: str) -> E:
+def parse_input(model: type[E], raw: Any, description: str, usage: str = "") -> E:
     """Validate a Lambda event or an execution's input.
 
     Args:
         model: The Pydantic model to return an instance of.
         raw: The parsed JSON value.
         description: Completes the error "The input is not ...", such as "a decision".
+        usage: An example for people who write the input by hand. It follows the error only if a field is
+            missing or unknown, because users of the `driftwarden` command see the other errors too.
 
     Raises:
         UsageError: Validation failed. The message contains no input values.
@@ -151,4 +154,7 @@ def parse_input(model: type[E], raw: Any, description: str) -> E:
     try:
         return model.model_validate(raw)
     except ValidationError as error:
-        raise UsageError(f"The input is not {description}: {format_validation_error(error)}.") from None
+        message = f"The input is not {description}: {format_validation_error(error)}."
+        if usage and any(detail["type"] in _WRONG_FIELD_ERRORS for detail in error.errors()):
+            message += f" {usage}"
+        raise UsageError(message) from None

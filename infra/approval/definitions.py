@@ -37,6 +37,10 @@ from .error_names import (
 
 EXECUTION_PAYLOAD = {"execution.$": "$$.Execution.Id"}
 """Functions receive only the execution ARN and fetch everything else from Step Functions."""
+_WRONG_MACHINE = (
+    "Do not start this state machine yourself. No action was taken. Send the same input to the one whose "
+    "name ends in -revert to request a revert, or in -decide to approve or reject a plan."
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,8 +102,11 @@ def build_run_definition(
 
     return {
         "Comment": "Started by the revert state machine, once per plan. Direct starts are rejected.",
-        "StartAt": "ScheduleReminder",
+        "StartAt": "HasRequest",
         "States": {
+            # This only explains a mistake. Each function verifies that `revert` really started the run.
+            "HasRequest": build_choice("$.request", {"IsPresent": True}, "ScheduleReminder", "WrongMachine"),
+            "WrongMachine": {"Type": "Fail", "Error": errors.UsageError.__name__, "Cause": _WRONG_MACHINE},
             "ScheduleReminder": _build_reminder_task(functions),
             **approval_states,
             **_build_execution_states(functions),

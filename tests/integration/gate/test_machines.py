@@ -73,7 +73,7 @@ class ScriptedFunctions:
 
     def run(self) -> tuple[dict[str, Any], list[str]]:
         """Execute `run` and return its final description and the states that it entered."""
-        execution = self.interpreter.start("run", {**REQUEST, "planId": "p", "number": 1})
+        execution = self.interpreter.start("run", {**REQUEST, "planId": "p", "number": 1, "request": "r"})
         return self.interpreter.wait_for_end(execution), self.interpreter.list_states(execution)
 
     def request(self, **payload: Any) -> tuple[dict[str, Any], list[str]]:
@@ -149,6 +149,21 @@ class TestRequests:
 
 class TestRuns:
     @pytest.mark.parametrize(
+        "given",
+        [
+            {"findings": [get_id("Orders")], "reason": "undo drift"},
+            {"planId": "p" * 64, "decision": "approve", "reason": "looked"},
+            {"Comment": "Insert your JSON here"},
+        ],
+    )
+    def test_input_for_another_machine_fails_at_once_with_advice(
+        self, script: ScriptedFunctions, given: dict[str, Any]
+    ) -> None:
+        ended = script.interpreter.wait_for_end(script.interpreter.start("run", given))
+        assert (ended["status"], ended["error"], script.interpreter.calls) == ("FAILED", "UsageError", [])
+        assert "ends in -revert to request a revert, or in -decide" in ended["cause"]
+
+    @pytest.mark.parametrize(
         ("response", "previous_state", "last", "status"),
         [
             ("approve", "CheckOutcome", "Reverted", "SUCCEEDED"),
@@ -191,7 +206,7 @@ class TestRuns:
         script.responses["execute"] = [*lock_errors, {"results": {"reverted": 2}}]
         ended, states = script.run()
         assert ended["status"] == "SUCCEEDED"
-        assert states[3:6] == ["Execute", "NotifyWaiting", "ExecuteAfterUnlock"]
+        assert states[4:7] == ["Execute", "NotifyWaiting", "ExecuteAfterUnlock"]
         assert (
             script.interpreter.calls.count("execute"),
             script.interpreter.calls.count("notifyWaiting"),
@@ -257,7 +272,7 @@ class TestFourEyes:
         four_eyes_script.responses["identify"] = [*late, *four_eyes_script.responses["identify"]]
         ended, states = four_eyes_script.run()
         assert ended["status"] == "SUCCEEDED"
-        assert states[2:5] == ["CheckDecision", "Identify", "Execute"]
+        assert states[3:6] == ["CheckDecision", "Identify", "Execute"]
         assert json.loads(ended["output"])["identity"] == {"requester": "arn:ann", "approver": "arn:bob"}
 
     @pytest.mark.parametrize(

@@ -1,15 +1,22 @@
-"""Pastes the JSON inputs from the gate's emails, and checks the effect that their labels promise."""
+"""Pastes the JSON inputs from the gate's emails and errors, and checks that they have the promised effect."""
 
 from __future__ import annotations
 
+import json
+import re
 from typing import Any
 
 import pytest
 
+import plan_revert.handler
+import record_decision.handler
+from driftwarden.core.errors import UsageError
 from tests.support.cli.printed_commands import extract_commands, find_command, find_input
 from tests.support.gate.actions import get_last_email
 from tests.support.gate.harness import GateHarness, get_id
-from tests.support.gate.step_functions import RUN
+from tests.support.gate.step_functions import DECIDE, RUN
+
+CONSOLE_DEFAULT = {"Comment": "Insert your JSON here"}
 
 
 @pytest.fixture
@@ -64,3 +71,52 @@ def test_input_after_a_partial_revert_requests_only_the_rest(gate: GateHarness) 
     gate.notify(plan)
     assert find_input(get_last_email(gate)[1], "start it with")["findings"] == [get_id("Returns")]
     assert find_command(get_last_email(gate)[1], "request")[2:4] == [get_id("Returns"), "--reason"]
+
+
+def list_examples(error: Exception, **replacements: str) -> list[Any]:
+    """Return the JSON inputs in an error's message, with its placeholders filled in."""
+    message = str(error)
+    for placeholder, value in replacements.items():
+        message = message.replace(placeholder, value)
+    return [json.loads(text) for text in re.findall(r"\{.*?\}", message)]
+
+
+@pytest.mark.parametrize(
+    "given",
+    [CONSOLE_DEFAULT, {"planId": "a" * 12, "decision": "approve", "reason": "looked"}, {"findings": []}],
+)
+def test_wrong_input_of_revert_gets_working_examples(gate: GateHarness, given: dict[str, Any]) -> None:
+    gate.drift()
+    with pytest.raises(UsageError, match="ends in -decide") as raised:
+        gate.call(plan_revert.handler, {"step": "plan", "execution": gate.request(given)})
+    by_finding, by_stack = list_examples(raised.value, FINDING_ID=get_id("Orders"))
+    assert gate.plan(**by_finding)["resources"] == 1
+    assert gate.plan(**by_stack | {"region": "us-east-1"})["resources"] == 2
+
+
+@pytest.mark.parametrize("given", [CONSOLE_DEFAULT, {"findings": [get_id("Orders")], "reason": "undo"}])
+def test_wrong_input_of_decide_gets_a_working_example(
+    gate: GateHarness, plan: Any, given: dict[str, Any]
+) -> None:
+    execution = gate.states.start(f"{DECIDE}:wrong", given)
+    with pytest.raises(UsageError, match="ends in -revert") as raised:
+        gate.call(record_decision.handler, {"step": "decide", "execution": execution})
+    (example,) = list_examples(raised.value, PLAN_ID=plan["planId"])
+    assert example.keys() == {"planId", "decision", "reason"}
+    assert gate.decide(plan, **example)["decision"] == "approve"
+
+
+def test_incomplete_cancellation_gets_a_working_example(gate: GateHarness, plan: Any) -> None:
+    def cancel(given: dict[str, Any]) -> Any:
+        return gate.call(record_decision.handler, {"step": "cancel", "execution": gate.request(given)})
+
+    with pytest.raises(UsageError) as raised:
+        cancel({"cancel": plan["planId"]})
+    (example,) = list_examples(raised.value, PLAN_ID=plan["planId"])
+    assert cancel(example)["decision"] == "cancel"
+
+
+def test_wrong_value_gets_no_example_because_the_command_prints_it_too(gate: GateHarness) -> None:
+    with pytest.raises(UsageError, match="not a revert request: region") as raised:
+        gate.plan(region="moon")
+    assert list_examples(raised.value) == []

@@ -56,7 +56,7 @@ def test_diagram_has_all_states() -> None:
 
 def test_diagram_transitions_exist() -> None:
     states = {name: state for machine in build_definitions() for name, state in machine["States"].items()}
-    starts = {"Plan", "Cancel"}
+    starts = {"Plan", "Cancel", "WrongMachine"}
     opened = ("Open", "ScheduleReminder")
     unmatched = [
         (before, after)
