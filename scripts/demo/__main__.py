@@ -1,21 +1,24 @@
-"""`make demo`: detect, report, revert and keep drift on a local AWS emulator."""
+"""`make demo`: find drift on a local AWS emulator, and revert, accept, ignore and keep it."""
 
 from __future__ import annotations
 
-import json
 import sys
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from typing import Final
 
-from scripts.demo.sample_stack import SampleStack
+from scripts.demo.sample_stack import EDITED_VALUES, SampleStack
 from scripts.demo.walkthrough import CheckFailed, Inbox, ProgressPrinter, Walkthrough, format_message
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.edits import EDITS, apply_edits
+from scripts.emulator.event_history import ALICE, BOB
 from scripts.emulator.orders import ORDERS, deploy_orders, set_variables
 from scripts.emulator.sample_stacks import SampleStacks
 from scripts.emulator.server import ROOT, Emulator
 
+CONFIGURATION: Final = Path(__file__).with_name("watched-stacks.toml")
 REPORT_DIRECTORY: Final = ROOT / "demo-report"
+LOG_LEVEL_PATH: Final = "Environment.Variables.LOG_LEVEL"
 
 
 def main() -> None:
@@ -35,30 +38,22 @@ def main() -> None:
 
         progress.print_step("Run the scanners now instead of waiting for their schedule")
         walkthrough.scan([ORDERS, *samples.stacks], has_drift=True)
+        progress.print_detail(
+            f"{ORDERS} has a NoEcho parameter. AWS masks its value, so that is not compared."
+        )
 
         progress.print_step("List what is drifted now")
-        progress.print_detail("The demo never runs the scanners of Archive and the fleet, and status says so")
         progress.print_detail(walkthrough.run_cli("status"))
 
         progress.print_step("Save the HTML report")
         walkthrough.run_cli("status", "--format", "html", "-o", f"{REPORT_DIRECTORY}/")
 
+        finding_ids = walkthrough.read_alert(ORDERS, [LOG_LEVEL_PATH], ALICE)
         _revert_whole_stack(walkthrough)
         _revert_one_finding(walkthrough)
-
-        progress.print_step("Read what happened in the event log")
-        log = walkthrough.run_cli("history", ORDERS)
-        progress.print_detail(log)
-        if not all(event in log for event in ("opened", "requested", "approved", "reverted", "ended")):
-            raise CheckFailed("The event log lacks a step of the revert.")
-
         _show_digest(emulator, deployment, walkthrough)
-
-        progress.print_step("Create the stack Sample from a YAML template, and make a hotfix to its queue")
-        sample = SampleStack("Sample", emulator.client)
-        sample.create()
-        sample.edit()
-        walkthrough.keep_edits(sample)
+        _accept_and_ignore(walkthrough, finding_ids)
+        _keep_hotfix(emulator, walkthrough)
     print(f"\nOpen the report from before the reverts: {(REPORT_DIRECTORY / 'index.html').as_uri()}")
 
 
@@ -66,10 +61,12 @@ def _deploy_and_edit(
     emulator: Emulator, samples: SampleStacks, deployment: Deployment, progress: ProgressPrinter
 ) -> None:
     progress.print_step("Deploy Driftwarden with the CDK (the slowest step)")
-    progress.print_detail("One scanner per stack, a reports bucket, an alerts topic and the approval gate")
-    deployment.deploy()
-    # Otherwise its repeated edits would wait 15 minutes for their author, and miss the digest.
-    deployment.disable_author_lookup(ORDERS)
+    progress.print_detail(
+        "It has a Lambda function that scans each stack, and a workflow for approving reverts."
+    )
+    assembly = emulator.folder / "cdk.out"
+    deployment.synthesize(assembly, CONFIGURATION)
+    deployment.deploy(assembly)
 
     progress.print_step("Create sample stacks")
     deploy_orders(emulator)
@@ -77,32 +74,39 @@ def _deploy_and_edit(
     samples.build()
     for stack in samples.stacks.values():
         progress.print_detail(f"{stack.name} (cdkd): {', '.join(stack.resources)}")
+    progress.print_detail("cdkd is a tool that deploys CDK apps without CloudFormation.")
 
-    progress.print_step("Change live resources by hand")
-    set_variables(emulator, LOG_LEVEL="debug")
-    progress.print_detail(f"{ORDERS}/Worker: set LOG_LEVEL to debug")
-    apply_edits(emulator, samples)
+    progress.print_step("Edit live resources by hand")
+    progress.print_detail("On AWS, CloudTrail records who made an edit. Here, the demo writes those records.")
+    _set_log_level(emulator, progress, "debug")
+    apply_edits(emulator.for_author(BOB), samples)
     for edit in EDITS:
-        progress.print_detail(f"{edit.stack}/{edit.logical_id}: {edit.description}")
+        progress.print_detail(f"{BOB} edits {edit.stack}/{edit.logical_id}: {edit.description}")
+
+
+def _set_log_level(emulator: Emulator, progress: ProgressPrinter, level: str) -> None:
+    set_variables(emulator.for_author(ALICE), LOG_LEVEL=level)
+    progress.print_detail(f"{ALICE} edits {ORDERS}/Worker: set LOG_LEVEL to {level}")
 
 
 def _revert_whole_stack(walkthrough: Walkthrough) -> None:
-    paths = ["Environment.Variables.LOG_LEVEL"]
-    walkthrough.read_alert(ORDERS, paths)
     walkthrough.approve(walkthrough.request_revert(ORDERS))
-    walkthrough.confirm_resolution(ORDERS, paths)
+    walkthrough.confirm_resolution(ORDERS, [LOG_LEVEL_PATH])
+
+    walkthrough.progress.print_step(f"Read what happened in {ORDERS}")
+    history = walkthrough.run_cli("history", ORDERS)
+    walkthrough.progress.print_detail(history)
+    if not all(event in history for event in ("opened", "requested", "approved", "reverted", "ended")):
+        raise CheckFailed("The history lacks a step of the revert.")
 
 
 def _revert_one_finding(walkthrough: Walkthrough) -> None:
     progress = walkthrough.progress
-    progress.print_step("Check the cdkd stack Network from the command line, which needs no deployment")
+    progress.print_step("Compare the stack Network from your own computer, which needs no deployment")
     progress.print_detail(walkthrough.run_cli("drift", "Network", status=1))
-    lines = walkthrough.run_cli("drift", "Network", "--format", "jsonl", status=1).splitlines()
-    entries = [json.loads(line) for line in lines]
-    findings = [entry["id"] for entry in entries if "id" in entry and entry["logicalId"] == "WebGroup"]
-    walkthrough.approve(walkthrough.request_revert(*findings))
+    walkthrough.approve(walkthrough.request_revert(*walkthrough.find_ids("Network", "WebGroup")))
 
-    progress.print_step("Check again. Only PrivateSubnet, which was not requested, still has drift")
+    progress.print_step("Compare it again. Only PrivateSubnet, which was not requested, still has drift")
     output = walkthrough.run_cli("drift", "Network", status=1)
     progress.print_detail(output)
     if "WebGroup" in output or "PrivateSubnet" not in output:
@@ -111,21 +115,52 @@ def _revert_one_finding(walkthrough: Walkthrough) -> None:
 
 def _show_digest(emulator: Emulator, deployment: Deployment, walkthrough: Walkthrough) -> None:
     progress = walkthrough.progress
-    progress.print_step(f"Edit {ORDERS} before each of three scheduled scans. Only the first edit alerts")
+    progress.print_step(
+        f"Edit {ORDERS} before each of three scheduled scans. Only an author's first edit alerts"
+    )
+    alerts = []
     for level in ("debug", "trace", "error"):
-        set_variables(emulator, LOG_LEVEL=level)
-        progress.print_detail(f"{ORDERS}/Worker: set LOG_LEVEL to {level}")
-        deployment.scan(ORDERS, scheduledTime=datetime.now(UTC).isoformat())
+        _set_log_level(emulator, progress, level)
+        alerts.append(deployment.scan(ORDERS, scheduledTime=datetime.now(UTC).isoformat())["alerted"])
+    if alerts != [True, False, False]:
+        raise CheckFailed(f"Only the first scan should have alerted: {alerts}")
 
     progress.print_step("Send the daily digest now. It has the other edits, and open critical findings")
     response = deployment.send_digest()
     if not response.get("sent"):
         raise CheckFailed(f"No digest was sent: {response}")
     digest = walkthrough.inbox.wait_for("The digest", lambda body: body.get("kind") == "digest")
-    text = format_message(digest)
-    progress.print_detail(f"Subject: {digest['subject']}\n\n{text}")
-    if "LOG_LEVEL" not in text:
+    walkthrough.print_message("on-call", digest)
+    if "LOG_LEVEL" not in format_message(digest):
         raise CheckFailed("The digest lacks the edits.")
+
+
+def _accept_and_ignore(walkthrough: Walkthrough, orders_ids: list[str]) -> None:
+    progress = walkthrough.progress
+    progress.print_step("Accept Shop's log level for a week. Any other value would alert again")
+    expires = f"{datetime.now(UTC) + timedelta(weeks=1):%Y-%m-%d}"
+    shop_ids = walkthrough.find_ids("Shop", "Worker")
+    options = ("--expires", expires, "--reason", "debugging a ticket", "--yes")
+    progress.print_detail(walkthrough.run_cli("accept", *shop_ids, *options))
+
+    progress.print_step(f"Ignore the log level of {ORDERS}, whatever its value")
+    progress.print_detail(walkthrough.run_cli("ignore", *orders_ids, "--reason", "changed daily", "--yes"))
+
+    progress.print_step("List what is still drifted. Both log levels are gone")
+    output = walkthrough.run_cli("status")
+    progress.print_detail(output)
+    if "LOG_LEVEL" in output:
+        raise CheckFailed("An accepted or ignored finding is still open.")
+
+
+def _keep_hotfix(emulator: Emulator, walkthrough: Walkthrough) -> None:
+    walkthrough.progress.print_step("Create the stack Sample from a YAML template, and edit its queue")
+    sample = SampleStack("Sample", emulator.client)
+    sample.create()
+    sample.edit()
+    for name, value in EDITED_VALUES.items():
+        walkthrough.progress.print_detail(f"Sample/Queue: set {name} to {value}")
+    walkthrough.keep_edits(sample)
 
 
 if __name__ == "__main__":

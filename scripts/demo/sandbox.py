@@ -17,6 +17,7 @@ from driftwarden.core.errors import DriftwardenError
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.walkthrough import format_message
 from scripts.emulator.deployment import Deployment
+from scripts.emulator.event_history import ALICE, BOB
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 
 ENVIRONMENT_FILE: Final = Path(".build", "emulator.env")
@@ -110,7 +111,7 @@ def deploy_stack() -> None:
 
 
 def edit_stack() -> None:
-    """Open port 22 and raise the queue's timeout, outside CloudFormation."""
+    """Open port 22 and raise the queue's timeout, outside CloudFormation and as two different people."""
     with connect() as emulator:
         stack = SampleStack(STACK, emulator.client)
         group = stack.get_physical_id("WebGroup")
@@ -120,9 +121,13 @@ def edit_stack() -> None:
             "--protocol tcp --port 22 --cidr 0.0.0.0/0"
         )
         rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
-        emulator.client("ec2").authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
+        emulator.for_author(ALICE).client("ec2").authorize_security_group_ingress(
+            GroupId=group, IpPermissions=[rule]
+        )
         print(f"aws sqs set-queue-attributes --queue-url {queue} --attributes VisibilityTimeout=300")
-        emulator.client("sqs").set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "300"})
+        sqs = emulator.for_author(BOB).client("sqs")
+        sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "300"})
+        print(f"Recorded in the emulator's CloudTrail as edits by {ALICE} and {BOB}.")
 
 
 if __name__ == "__main__":

@@ -119,6 +119,9 @@ class Walkthrough:
     def run_cli(self, *arguments: str, status: int = 0) -> str:
         """Print a command, run it, check its exit status and return its standard output."""
         self.progress.print_detail(f"$ driftwarden {shlex.join(arguments)}")
+        return self._capture_output(arguments, status)
+
+    def _capture_output(self, arguments: Sequence[str], status: int) -> str:
         result = subprocess.run(  # noqa: S603
             [_CLI, *arguments], env=self.environment, capture_output=True, encoding="utf-8", check=False
         )
@@ -128,17 +131,32 @@ class Walkthrough:
         return result.stdout
 
     def scan(self, stacks: Sequence[str], *, has_drift: bool) -> None:
-        """Run the deployed scanners of the stacks, and print the summary line of each result."""
+        """Run the scanners of the stacks, and print their summary lines, without those of nested stacks."""
         output = self.run_cli("scan", *stacks, status=int(has_drift))
         # A failed scan has the same exit status as drift.
         if has_drift and " drifted" not in output:
             raise CheckFailed(f"The scan reported no drift:\n{output}")
-        self.progress.print_detail("\n".join(line for line in output.splitlines() if " — " in line))
+        for line in output.splitlines():
+            if " — " in line and line.split()[1] in stacks:
+                self.progress.print_detail(line)
 
-    def read_alert(self, stack: str, paths: Collection[str]) -> list[str]:
-        """Wait for a drift alert that has a finding for each of the property paths, and return their ids."""
-        self.progress.print_step(f"Read the alert for {stack}")
+    def find_ids(self, stack: str, logical_id: str) -> list[str]:
+        """Return the ids of a resource's findings, which a user would copy from the alert."""
+        lines = self._capture_output(["drift", stack, "--format", "jsonl"], status=1).splitlines()
+        entries = [json.loads(line) for line in lines]
+        return [entry["id"] for entry in entries if "id" in entry and entry["logicalId"] == logical_id]
+
+    def print_message(self, recipients: str, body: dict[str, Any]) -> None:
+        """Print a message from the inbox, set apart from the output of commands."""
+        self.progress.print_detail(f"\nMessage to {recipients}:")
+        self.progress.print_detail(indent(format_message(body).rstrip(), "| ", lambda _: True))
+
+    def read_alert(self, stack: str, paths: Collection[str], author: str) -> list[str]:
+        """Wait for a drift alert that names the author and each property path, and return the finding ids."""
+        self.progress.print_step(f"Read the alert for {stack}. Its links would open the AWS console")
         alert = self._print_alert(stack, "drift", "findings", paths)
+        if author not in format_message(alert):
+            raise CheckFailed(f"The alert does not name {author}.")
         return [finding["id"] for finding in alert["findings"] if finding["path"] in paths]
 
     def request_revert(self, *names: str) -> str:
@@ -148,15 +166,17 @@ class Walkthrough:
         if response["outcome"] != "planned":
             raise CheckFailed(f"No revert was planned: {response}")
         request = self._wait_for_notification(response["planId"], {"approvalRequested"})
-        self.progress.print_detail(format_message(request))
+        self.print_message("the approvers", request)
         return str(response["planId"])
 
     def approve(self, plan_id: str) -> None:
         """Approve a plan and wait for its outcome."""
-        self.progress.print_step("Approve. The approval gate reverts what was approved and reads it again")
+        self.progress.print_step(
+            "Approve the plan. Driftwarden applies it, and scans the stack to verify that"
+        )
         self.run_cli("revert", "approve", plan_id[:12], "--reason", "reviewed")
         outcome = self._wait_for_notification(plan_id, set(RunStatus))
-        self.progress.print_detail(format_message(outcome))
+        self.print_message("the approvers", outcome)
         # SQS can return the old value for a minute. The scan that follows confirms the revert.
         if outcome["kind"] not in (RunStatus.REVERTED, RunStatus.UNCONFIRMED):
             raise CheckFailed(f"The revert ended as {outcome['kind']}.")
@@ -174,7 +194,7 @@ class Walkthrough:
         )
         with tempfile.TemporaryDirectory() as folder:
             template = Path(shutil.copy(TEMPLATE, folder))
-            output = self.run_cli("keep", sample.name, "--template", str(template), "--write")
+            output = self.run_cli("keep", sample.name, "--template", str(template), "--write", "--yes")
             self.progress.print_detail(output)
             if not all(f"+      {name}: {value}" in output for name, value in EDITED_VALUES.items()):
                 raise CheckFailed("The diff lacks an edit.")
@@ -189,7 +209,7 @@ class Walkthrough:
             return reported_paths.issuperset(paths)
 
         alert = self.inbox.wait_for(f"The {kind} alert for {', '.join(paths)}", matches)
-        self.progress.print_detail(format_message(alert))
+        self.print_message("on-call", alert)
         return alert
 
     def _wait_for_notification(self, plan_id: str, kinds: Collection[str]) -> dict[str, Any]:

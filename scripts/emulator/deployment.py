@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from driftwarden.core.model import StackId
-from driftwarden.fleet.settings import SETTINGS_ENV_VAR
 from driftwarden.reports.storage.keys import build_latest_key
 from scripts.emulator.assembly import install, pack
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
@@ -98,16 +97,6 @@ class Deployment:
             if json.loads(found["Target"]["Input"]).get("stack") in stacks:
                 kept = {key: found[key] for key in ("Name", "GroupName", "FlexibleTimeWindow", "Target")}
                 client.update_schedule(**kept, ScheduleExpression="rate(1 minute)")
-
-    def disable_author_lookup(self, stack: str) -> None:
-        """Stop a stack's scanner from waiting for CloudTrail, which the emulator does not fill."""
-        client = self._emulator.client("lambda")
-        name = self.find_scanner(stack)
-        variables = client.get_function_configuration(FunctionName=name)["Environment"]["Variables"]
-        settings = json.loads(variables[SETTINGS_ENV_VAR])
-        settings[""]["attribution"] = False
-        variables[SETTINGS_ENV_VAR] = json.dumps(settings)
-        client.update_function_configuration(FunctionName=name, Environment={"Variables": variables})
 
     def wait_for_alerts(self, stacks: set[str]) -> dict[str, Alert]:
         """Wait for an alert on each stack, and return the first alert per stack."""

@@ -22,6 +22,8 @@ from typing import Any, Final, NamedTuple
 import boto3
 from botocore.config import Config
 
+from scripts.emulator.event_history import EditRecorder
+
 ROOT: Final = Path(__file__).resolve().parents[2]
 PROGRAM: Final = (ROOT / ".emulator" / "bin" / "python", "-P", Path(__file__).with_name("start_emulator.py"))
 REGION: Final = "us-east-1"
@@ -54,6 +56,7 @@ class Emulator:
         self.account = ACCOUNT
         self.region = REGION
         self._access_key = "test"
+        self._recorder: EditRecorder | None = None
         self.settings: dict[str, str] = {}
         """Variables for the emulator itself."""
         if enforce_iam:
@@ -104,6 +107,14 @@ class Emulator:
         view.region = region
         return view
 
+    def for_author(self, person: str) -> Emulator:
+        """Return a view of this emulator whose clients record their writes in event history as a person's."""
+        view = copy.copy(self)
+        view._recorder = EditRecorder(
+            endpoint=self.endpoint, account=self.account, region=self.region, person=person
+        )
+        return view
+
     def take_denials(self) -> list[Denial]:
         """Return the distinct requests that IAM denied since the previous call."""
         lines = self._denial_log.read_text().splitlines()[self._denials_taken :]
@@ -151,7 +162,7 @@ class Emulator:
 
     def client(self, service: str) -> Any:
         """Create a boto3 client for the administrator, whom the emulator's CloudTrail calls `test`."""
-        return boto3.client(
+        client = boto3.client(
             service,
             region_name=self.region,
             endpoint_url=self.endpoint,
@@ -159,6 +170,9 @@ class Emulator:
             aws_secret_access_key="test",
             config=Config(s3={"addressing_style": "path"}, retries={"total_max_attempts": 3}),
         )
+        if self._recorder:
+            self._recorder.attach(client)
+        return client
 
     def create_inbox(self, name: str) -> str:
         """Create a queue that SNS and EventBridge may send to, and return its URL."""

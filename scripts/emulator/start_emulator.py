@@ -1,14 +1,21 @@
-"""Start MiniStack so that a Lambda worker survives a handler error, as it does on AWS."""
+"""Start MiniStack with two additions.
+
+A Lambda worker survives a handler error, as it does on AWS. CloudTrail gets the operation `AddRecord`, with
+which `event_history.py` records edits.
+"""
 
 from __future__ import annotations
 
+import json
 import os
 import runpy
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from ministack.app import main
 from ministack.core import lambda_runtime as runtime
+from ministack.services import cloudtrail
 
 ERROR_STATUS = '{"status": "error", "error": str(e), "trace"'
 OK_STATUS = ERROR_STATUS.replace('"error"', '"ok"', 1)
@@ -24,10 +31,25 @@ def invoke(worker: Any, *args: Any, **kwargs: Any) -> dict[str, Any]:
     return response | {"status": "error"}
 
 
+def add_record(record: dict[str, Any]) -> Any:
+    """Add a CloudTrail record of a write to the event history of the caller's account and region."""
+    event = {
+        "EventId": record["eventID"],
+        "EventName": record["eventName"],
+        "EventSource": record["eventSource"],
+        "EventTime": datetime.fromisoformat(record["eventTime"]).timestamp(),
+        "ReadOnly": "false",
+        "CloudTrailEvent": json.dumps(record),
+    }
+    cloudtrail._get_event_queue().append(event)
+    return cloudtrail._ok({})
+
+
 if __name__ == "__main__":
     assert ERROR_STATUS in runtime._PYTHON_WORKER_SCRIPT
     runtime._PYTHON_WORKER_SCRIPT = runtime._PYTHON_WORKER_SCRIPT.replace(ERROR_STATUS, OK_STATUS)
     runtime.Worker.invoke = invoke
+    cloudtrail._DISPATCH["AddRecord"] = add_record
     if denial_log := os.environ.get("IAM_DENIAL_LOG"):
         runpy.run_path(str(Path(__file__).with_name("iam_enforcement.py")))["install"](Path(denial_log))
     main()
