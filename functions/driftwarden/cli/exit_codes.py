@@ -7,5 +7,7 @@ from typing import Final
 SUCCESS: Final = 0
 FAILED: Final = 1
 """Exit code for both drift and errors, as in `cdkd drift`."""
+PARTIAL: Final = 2
+"""Exit code of a revert or an acceptance that leaves some of the selected findings open."""
 INTERRUPTED: Final = 130
 """128 + SIGINT, as shells report it."""

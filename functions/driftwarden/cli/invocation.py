@@ -21,7 +21,7 @@ class Invocation:
 
     All its output uses one redactor. A secret that the command has resolved is therefore also masked in an
     error that `main` prints. The redactor and the output are slow to import, and `--help` needs neither, so
-    they are created on first use.
+    they are created on first use. The commands of a walk-through print each note and warning once in all.
 
     Attributes:
         confirmations: How many times the user has answered yes. `--interactive` runs several commands.
@@ -31,6 +31,7 @@ class Invocation:
     def __init__(self) -> None:
         self.confirmations = 0
         self.is_quiet = False
+        self._printed: set[str] = set()
         self._clients: dict[tuple[str | None, str | None], Clients] = {}
 
     def get_clients(self, profile: str | None, region: str | None = None) -> Clients:
@@ -51,7 +52,11 @@ class Invocation:
         from driftwarden.cli.output.console import ConsoleOutput
 
         return ConsoleOutput(
-            json=json, redactor=self.redactor, on_confirm=self._count_confirmation, is_quiet=self.is_quiet
+            json=json,
+            redactor=self.redactor,
+            on_confirm=self._count_confirmation,
+            is_quiet=self.is_quiet,
+            printed=self._printed,
         )
 
     def _count_confirmation(self) -> None:

@@ -11,6 +11,7 @@ import re
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from enum import StrEnum
 from functools import partial, wraps
 from pathlib import Path
@@ -69,6 +70,15 @@ class ScannerDataOptions(ControlOptions):
     """The values of `scanner_data_options`."""
 
     reports_bucket: str | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class ResponseOptions(ScannerDataOptions):
+    """Adds `response_options`."""
+
+    expires: str
+    ignore_file: Path | None
+    yes: bool
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -193,6 +203,15 @@ def parse_severity(
     return SeverityLevel(value)
 
 
+def parse_expiry(context: click.Context, parameter: click.Parameter, value: datetime | None) -> str:
+    """Return the last day as YYYY-MM-DD, or "" if there is none."""
+    if value is None:
+        return ""
+    if value.date() < datetime.now(UTC).date():
+        raise click.BadParameter("the date is in the past.")
+    return value.date().isoformat()
+
+
 names_argument = click.argument("names", nargs=-1, metavar="[STACK|ID|ACCOUNT]...")
 
 stack_region_option = click.option(
@@ -314,6 +333,31 @@ ignore_file_option = click.option(
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
     help="Use this rule file instead of the stored one.",
 )
+
+
+def _check_folder(context: click.Context, parameter: click.Parameter, file: Path | None) -> Path | None:
+    if file and not file.parent.is_dir():
+        raise click.BadParameter(f"the folder {file.parent} does not exist.")
+    return file
+
+
+response_options = _combine_options(
+    click.option(
+        "--expires",
+        type=click.DateTime(["%Y-%m-%d"]),
+        metavar="YYYY-MM-DD",
+        callback=parse_expiry,
+        help="The last day (UTC) on which this applies.",
+    ),
+    click.option(
+        "--ignore-file",
+        type=click.Path(dir_okay=False, path_type=Path),
+        callback=_check_folder,
+        help="Write a rule to this local file, which needs no deployment. It is created if it is missing.",
+    ),
+    click.option("-y", "--yes", is_flag=True, help="Skip confirmation."),
+)
+"""For `accept` and `ignore`."""
 
 
 def list_scan_arguments(names: Sequence[str] = _SCAN_OPTIONS) -> tuple[str, ...]:

@@ -13,7 +13,12 @@ from typing import Final
 from driftwarden.core.model import SourceKind, StackId
 
 DEFAULT_DEPLOYMENT: Final = "Driftwarden"
+PROPOSED_RULE_FILE: Final = "ignore.toml"
+"""The local file that commands propose if there is no deployment. None loads it without `--ignore-file`."""
 
+NAME_DEPLOYMENT: Final = (
+    "To use a deployment, name it with --deployment, or its bucket with --control-bucket."
+)
 RESTORE_BY_HAND: Final = "restore the value in the AWS console or CLI"
 DEPLOY_CHANGE: Final = "change a property of this resource in the template, then deploy"
 RESTORE_STATE: Final = "restore an earlier S3 version of state.json"

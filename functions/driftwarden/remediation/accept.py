@@ -6,11 +6,11 @@ expects. A property is unsettled if a failed deploy may have changed it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from driftwarden.core.errors import StateConflict, StateUnreadable
 from driftwarden.core.findings import Finding, Kind, Source
@@ -21,6 +21,7 @@ from driftwarden.core.model import (
     Path,
     ResourceState,
     SourceKind,
+    StackRef,
     StackState,
 )
 from driftwarden.remediation.apply.revert import format_unreadable_state
@@ -40,8 +41,30 @@ from driftwarden.secrets import Redactor
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.state import LockOperation
 from driftwarden.state.acceptances import AcceptanceEntry, hash_scope
+from driftwarden.state.control import ControlStore
 from driftwarden.state.lock import StackLock
 from driftwarden.state.source import StackSource
+
+
+class AcceptedValue(NamedTuple):
+    """A finding, with what its acceptance records.
+
+    Attributes:
+        value_hash: The keyed hash of its live value, if it has one.
+        declaration_hash: Of what the template declares at its path. The acceptance ends when it changes.
+        stack_arn: Of its stack. A later stack of the same name does not inherit the acceptance.
+    """
+
+    finding: Finding
+    value_hash: str
+    declaration_hash: str
+    stack_arn: str
+
+    @classmethod
+    def from_scan(cls, state: StackState, finding: Finding) -> AcceptedValue:
+        """Describe a finding from a scan of `state`."""
+        declaration_hash = hash_scope(state.records[finding.logical_id], finding.path)
+        return cls(finding, finding.value_hash, declaration_hash, state.origin.stack_arn)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,33 +146,52 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> None:
         StateError: The state or the acceptances cannot be read or written.
     """
     state = plan.state
-    added = {resource.logical_id: _build_entries(resource, plan) for resource in plan.acceptances}
+    values = [
+        AcceptedValue.from_scan(state, finding) for item in plan.acceptances for finding in item.findings
+    ]
+    fields = {"accepted_by": plan.accepted_by, "reason": plan.reason, "expires": plan.expires}
 
     # A value in the state would outlast an acceptance that expires.
     if state.ref.source is not SourceKind.CDKD or plan.expires:
-        store.control.add_acceptances(state.ref, state.origin.stack_arn, added)
+        store_acceptances(store.control, state.ref, values, **fields)
         return
 
     with store.control.lock(state.ref, LockOperation.ACCEPT) as lock:
         _write_state(store, plan, lock, redactor)
         # If this write fails, the values remain findings and can be accepted again.
-        store.control.add_acceptances(state.ref, state.origin.stack_arn, added)
+        store_acceptances(store.control, state.ref, values, **fields)
 
 
-def _build_entries(resource: ResourceAcceptance, plan: AcceptPlan) -> list[AcceptanceEntry]:
-    entries = []
-    for finding in resource.findings:
-        scope = hash_scope(plan.state.records[resource.logical_id], finding.path)
+def store_acceptances(
+    control: ControlStore,
+    ref: StackRef,
+    values: Sequence[AcceptedValue],
+    *,
+    accepted_by: str,
+    reason: str,
+    expires: str,
+) -> None:
+    """Store the acceptances of one stack in one write. cdkd's state is not changed.
+
+    Args:
+        control: The stack's store.
+        ref: The stack.
+        values: What to accept.
+        accepted_by: The caller's ARN.
+        reason: Why the values are correct, without secrets.
+        expires: The last day on which they are accepted (ISO 8601, UTC), or "".
+
+    Raises:
+        StateError: The acceptances cannot be read or written.
+    """
+    added: dict[str, list[AcceptanceEntry]] = {}
+    for finding, value_hash, declaration_hash, _ in values:
         entry = build_entry(
-            finding,
-            finding.value_hash,
-            scope,
-            accepted_by=plan.accepted_by,
-            reason=plan.reason,
-            expires=plan.expires,
+            finding, value_hash, declaration_hash, accepted_by=accepted_by, reason=reason, expires=expires
         )
-        entries.append(entry)
-    return entries
+        added.setdefault(finding.logical_id, []).append(entry)
+    if values:
+        control.add_acceptances(ref, values[0].stack_arn, added)
 
 
 def build_entry(finding: Finding, value_hash: str, scope: str, **fields: Any) -> AcceptanceEntry:

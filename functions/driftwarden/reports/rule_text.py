@@ -1,4 +1,4 @@
-"""Write the ignore rule for a finding, and remove rules from the text of a file."""
+"""Write the ignore rule for a finding, and add or remove rules in the text of a file."""
 
 from __future__ import annotations
 
@@ -23,17 +23,22 @@ _TABLE_HEADER: Final = re.compile(r"\s*\[\[?\s*(ignore|severity|exclude|alerts|r
 
 
 def format_ignore_rule(
-    stack: str | None, finding: Finding, reason: str = "managed outside the stack"
+    stack: str | None,
+    finding: Finding,
+    reason: str = "managed outside the stack",
+    *,
+    pins_value: bool = False,
 ) -> list[str]:
     """Return the TOML lines of a rule that hides the finding, up to its current severity.
 
-    For a low or medium finding, the rule matches any value at the path, and otherwise only the current one.
+    For a low or medium finding, the rule matches any value at the path, unless `pins_value` is set.
+    Any other rule matches only the current value.
     Without a `stack`, it matches every resource of the type, or of all types for a tag with any value.
     """
     level = finding.severity.highest_level
     path = format_path(finding.path)
     # A masked path, such as `Tags.***`, can also be that of other entries.
-    pins_value = level.is_at_least(SeverityLevel.HIGH) or MASK in path
+    pins_value = pins_value or level.is_at_least(SeverityLevel.HIGH) or MASK in path
     if stack is not None:
         scope = {"stack": glob.escape(stack), "logical_id": glob.escape(finding.logical_id)}
     elif finding.path[1:] and str(finding.path[0]).endswith("Tags") and not pins_value:
@@ -81,6 +86,14 @@ def format_creator_rule(role: str, reason: str) -> list[str]:
     ]
 
 
+def append_rule(text: str, lines: Sequence[str]) -> str:
+    """Return a file's unchanged text, a blank line and a rule's TOML lines, with the file's line ends."""
+    newline = "\r\n" if "\r\n" in text else "\n"
+    while text and not text.endswith(("\n\n", "\n\r\n")):
+        text += newline
+    return text + newline.join([*lines, ""])
+
+
 def remove_ignore_rules(text: str, rules: Sequence[IgnoreRule]) -> str:
     """Return a valid file without the tables of some of its rules. Comments outside those tables are kept.
 
@@ -101,8 +114,8 @@ def remove_ignore_rules(text: str, rules: Sequence[IgnoreRule]) -> str:
         if {"ignore": []} | tomllib.loads(result) == expected:
             return result
     raise ConfigurationError(
-        f"Remove {' and '.join(map(str, rules))} yourself, with `driftwarden rules show` and `rules store`. "
-        "The file's layout does not allow it to be done safely."
+        f"Remove {' and '.join(map(str, rules))} yourself, because the file's layout does not allow it to be "
+        "done safely. For the stored file, use `driftwarden rules show` and `rules store`."
     )
 
 

@@ -218,7 +218,7 @@ class StackCommands:
             "If it is intended, update the template, or accept it",
             self.format_suppress_command("accept", finding),
         )
-        if self.account and self.can_ignore(finding):  # `ignore` needs the results of a scanner.
+        if self.can_ignore(finding):
             yield NextStep(
                 "If a tool keeps making this change", self.format_suppress_command("ignore", finding)
             )

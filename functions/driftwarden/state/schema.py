@@ -210,8 +210,8 @@ def check_version_writable(state: StackState) -> None:
     if state.version > NEWEST_VERSION:
         raise StateError(
             f"The state of stack {format_stack_name(state.ref)} is newer than version {NEWEST_VERSION}, so "
-            "it was not written. Install a newer Driftwarden, or use cdkd. `--accept --expires` and ignore "
-            "rules do not write the state."
+            "it was not written. Install a newer Driftwarden, or use cdkd. `driftwarden accept` and "
+            "`ignore` do not write the state."
         )
 
 

@@ -40,7 +40,7 @@ def edited(account: Account) -> Account:
 
 @pytest.fixture
 def watched(edited: Account, run_scanner: Scanner, monkeypatch: pytest.MonkeyPatch) -> Account:
-    monkeypatch.setattr("driftwarden.cli.commands.accept.run._AcceptCommand._run_scanner", lambda _: False)
+    monkeypatch.setattr("driftwarden.cli.lookup.rescan.rescan_stacks", lambda *_: [])
     run_scanner()
     return edited
 
@@ -155,16 +155,37 @@ def test_details_return_to_the_same_finding(watched: Account) -> None:
     assert result.out.count("(1/2)") == 2
 
 
+@pytest.mark.parametrize("name", ["", "our rules.toml"], ids=["proposed", "given"])
+def test_without_a_deployment_accept_and_ignore_write_a_local_file(
+    edited: Account, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    file = Path(name or "ignore.toml")
+    command: tuple[str, ...] = DRIFT
+    if name:
+        file.touch()
+        command = (*DRIFT, "--ignore-file", name)
+    result = walk(command, "a", "for the import", "y", "i", "set by billing", "y")
+    assert result.out.count(f"add a rule to the local file {file}") == 1
+    assert get_summary(result) == "Done: 1 accepted, 1 ignored.\nNo finding is left.\n"
+    assert edited.run(*DRIFT, "--ignore-file", str(file)).status == 0
+
+
+def test_reverts_do_not_repeat_the_notices(edited: Account) -> None:
+    text = walk(DRIFT, "r", "y", "r", "n", "q").out
+    notices = ("Covered ", "No deployment was found", "no control bucket was found")
+    assert [text.partition("(2/2)")[2].count(notice) for notice in notices] == [0, 0, 0]
+    assert [text.count(notice) for notice in notices[1:]] == [1, 1]
+
+
 class TestOffers:
     def test_watched_stack_has_all(self, watched: Account) -> None:
         assert list_menus(walk(DRIFT, "q")) == ["rkaidsq"]
 
-    def test_without_a_deployment_nothing_can_be_stored(self, edited: Account) -> None:
-        assert list_menus(walk(DRIFT, "q")) == ["rkdsq"]
-
-    def test_unreported_finding_cannot_be_ignored(self, edited: Account) -> None:
+    def test_unreported_finding_can_be_ignored(self, edited: Account) -> None:
         edited.install_driftwarden()
-        assert list_menus(walk(DRIFT, "q")) == ["rkadsq"]
+        assert "Done: 1 ignored." in walk(DRIFT, "i", "tuned", "y", "q").out
+        assert "path = 'VisibilityTimeout'" in edited.read_bucket("control")
 
     def test_deleted_resource_has_only_details(self, edited: Account) -> None:
         edited.sqs.delete_queue(QueueUrl=edited.url)

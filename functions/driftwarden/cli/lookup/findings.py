@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import cache, partial
 
 from driftwarden.cli.lookup.resources import find_resource_stack
 from driftwarden.cli.lookup.stacks import StackSearch
@@ -99,11 +101,28 @@ def load_stored_finding(
     history = stored.record
     tracked = _find_tracked(history, name)
 
+    stack_data = StoredFinding(stack, history, load_latest_report(bucket, stack))
+    if tracked is None:
+        return stack_data
+    return _add_finding(stack_data, tracked, partial(load_report_at, bucket, stack))
+
+
+def list_open_findings(bucket: ReportBucket, stored: StoredFinding) -> list[StoredFinding]:
+    """Return the open findings of a stack that `load_stored_finding` has loaded. Raises PublishError."""
+    if stored.history is None or stored.history.destroyed_at:
+        return []
+    load_report = cache(partial(load_report_at, bucket, stored.stack))
+    return [_add_finding(stored, tracked, load_report) for tracked in stored.history.open_findings]
+
+
+def _add_finding(
+    stored: StoredFinding, tracked: TrackedFinding, load_report: Callable[[str], ScanReport | None]
+) -> StoredFinding:
     # A partial scan does not replace the latest report, and that report omits an ended finding.
-    report = load_latest_report(bucket, stack)
-    if tracked and not (report and report.finished_at == tracked.timeline.last_seen):
-        report = load_report_at(bucket, stack, tracked.timeline.last_seen) or report
-    return StoredFinding(stack, history, report, tracked)
+    report = stored.report
+    if not (report and report.finished_at == tracked.timeline.last_seen):
+        report = load_report(tracked.timeline.last_seen) or report
+    return replace(stored, report=report, tracked=tracked)
 
 
 def _find_tracked(history: FindingHistory, name: str) -> TrackedFinding | None:

@@ -51,6 +51,7 @@ class ConsoleOutput:
     """Writer for a command's stdout and stderr that redacts secrets.
 
     With `json`, text goes to stderr. With `is_quiet`, text is dropped and only documents are written.
+    `printed` has the notes and warnings that are not printed again. Several commands can share it.
     """
 
     def __init__(
@@ -60,6 +61,7 @@ class ConsoleOutput:
         redactor: Redactor,
         on_confirm: Callable[[], None] | None = None,
         is_quiet: bool = False,
+        printed: set[str] | None = None,
     ) -> None:
         self.json = json
         self._is_quiet = is_quiet
@@ -72,7 +74,9 @@ class ConsoleOutput:
             self._text_console = _create_console(sys.stdout)
         self._bar: Progress | None = None
         self._bar_lock = threading.RLock()
-        self._warned: set[str] = set()
+        self._printed: set[str] = set()
+        if printed is not None:
+            self._printed = printed
         self._finished_stacks: set[StackRef] = set()
         self._has_printed_stack = False
 
@@ -81,13 +85,15 @@ class ConsoleOutput:
         self._print(self._text_console, StyledLine(text))
 
     def print_note(self, text: str) -> None:
-        """Print information about the run to stderr."""
-        self._print(self._stderr, StyledLine(text, "dim"))
+        """Print information about the run to stderr, once."""
+        if text not in self._printed:
+            self._printed.add(text)
+            self._print(self._stderr, StyledLine(text, "dim"))
 
     def warn(self, *lines: str) -> None:
         """Print a warning to stderr, without the lines that an earlier warning had."""
-        new = [line for line in lines if line not in self._warned]
-        self._warned.update(new)
+        new = [line for line in lines if line not in self._printed]
+        self._printed.update(new)
         self._print_problem("warning", new, "warn")
 
     def print_error(self, *lines: str) -> None:

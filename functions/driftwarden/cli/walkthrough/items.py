@@ -11,6 +11,7 @@ from driftwarden.cli.lookup.findings import load_stored_finding
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
+from driftwarden.core.advice import PROPOSED_RULE_FILE
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, PublishError
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
@@ -34,16 +35,14 @@ class Subject:
         finding: None for a failed or incomplete scan, and if the finding's report is no longer stored.
         is_from_app: Whether a CDK app generates the stack's template.
         is_local: Whether the stack is in the caller's account, so that a command can read it.
-        is_reported: Whether a scanner has stored the finding, which `ignore` needs.
-        has_acceptance_store: Whether there is a bucket for the stack's acceptances.
+        rule_file: The local file to which `accept` and `ignore` write, or "" if they use the deployment.
     """
 
     commands: StackCommands
     finding: Finding | None = None
     is_from_app: bool = False
     is_local: bool = True
-    is_reported: bool = True
-    has_acceptance_store: bool = True
+    rule_file: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -93,7 +92,7 @@ def _load_history(session: CommandSession, stack: StackId) -> FindingHistory | N
     except DeploymentNotFound:
         return None
     except (ConfigurationError, PublishError) as error:
-        session.out.warn(f"a revert request and `ignore` need the deployment, and are not offered. {error}")
+        session.out.warn(f"a revert request needs the deployment, and is not offered. {error}")
         return None
 
 
@@ -105,12 +104,14 @@ def _describe_scanned(
         commands = replace(commands, gate=session.deployment.name)
     state_options = list_state_options(report.ref, report.origin, session.clients.account_id)
     is_cdkd = report.ref.source is SourceKind.CDKD
+    rule_file = ""
+    if session.ignore_file or not session.store.control.has_bucket:
+        rule_file = str(session.ignore_file or PROPOSED_RULE_FILE)
     return Subject(
         commands=_add_given_options(replace(commands, options=state_options)),
         finding=finding,
         is_from_app=is_cdkd or any(resource.construct_path for resource in report.resources),
-        is_reported=bool(history and finding.id in history.findings_by_id),
-        has_acceptance_store=session.store.control.has_bucket,
+        rule_file=rule_file,
     )
 
 

@@ -99,13 +99,20 @@ def _list_alternatives(subject: Subject, finding: Finding) -> dict[Choice, Respo
     if commands.can_keep(finding) and subject.is_local:
         question = "" if subject.is_from_app else "Template file"
         responses[Choice.KEEP] = Response(partial(_format_keep, commands, finding), question)
-    if commands.can_accept(finding) and subject.has_acceptance_store:
-        accept = partial(commands.format_suppress_command, "accept", finding)
+    if commands.can_accept(finding):
+        accept = partial(_format_suppression, subject, "accept", finding)
         responses[Choice.ACCEPT] = Response(accept, "Why is the value correct")
-    if commands.can_ignore(finding) and subject.is_reported:
-        ignore = partial(commands.format_suppress_command, "ignore", finding)
+    if commands.can_ignore(finding):
+        ignore = partial(_format_suppression, subject, "ignore", finding)
         responses[Choice.IGNORE] = Response(ignore, "Why is the edit expected")
     return responses
+
+
+def _format_suppression(subject: Subject, verb: str, finding: Finding, reason: str) -> str:
+    command = subject.commands.format_suppress_command(verb, finding, reason)
+    if not subject.rule_file:
+        return command
+    return f"{command} --ignore-file {shlex.quote(subject.rule_file)}"
 
 
 def _format_request(gate: str, finding: Finding, reason: str) -> str:

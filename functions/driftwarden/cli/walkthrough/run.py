@@ -76,6 +76,8 @@ class _WalkThrough:
         self._out.print_lines(_format_item(item, subject, self._out.width, verbose=self._out.verbose))
 
         responses = list_responses(item, subject)
+        if subject.rule_file:
+            self._out.print_note(f"Accept and ignore add a rule to the local file {subject.rule_file}.")
         while item.id not in self._completed:
             choice = self._ask_choice([*responses, Choice.SKIP, Choice.QUIT])
             if choice is Choice.QUIT:

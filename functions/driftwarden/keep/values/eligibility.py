@@ -133,21 +133,29 @@ def _check_declarable(item: KeepCandidate) -> None:
 
 
 def check_variables(item: KeepCandidate, remove_identifiers: Callable[[str], str]) -> None:
-    """Raise Refusal for a new opaque value of an environment variable, unless `--only` names the finding.
-
-    Reports mask only what is probably a credential. A file goes into git, so here a doubt is enough.
-    """
+    """Raise Refusal for a variable that could be a credential, unless `--only` names the finding."""
     if item.is_named:
         return
-
     difference = item.difference.unhashed or item.difference
-    declared = set(iter_strings(difference.expected))
-    for path, value in iter_leaves(difference.live, difference.path):
+    if has_opaque_variable(difference.path, difference.expected, difference.live, remove_identifiers):
+        step = f"If it is one, use a dynamic reference. Otherwise add --only {item.finding.id}"
+        raise Refusal("The variable has an opaque value, which could be a credential", step)
+
+
+def has_opaque_variable(
+    path: Path, expected: object, live: object, remove_identifiers: Callable[[str], str] = str
+) -> bool:
+    """Return whether a live value has a new opaque value of an environment variable.
+
+    Reports mask only what is probably a credential. A file goes into git, so there a doubt is enough.
+    """
+    declared = set(iter_strings(expected))
+    for leaf_path, value in iter_leaves(live, path):
         is_new = isinstance(value, str) and value not in declared
-        is_variable = _VARIABLE_PATH.search("/".join(map(str, path)))
+        is_variable = _VARIABLE_PATH.search("/".join(map(str, leaf_path)))
         if is_new and is_variable and is_opaque(remove_identifiers(value)):
-            step = f"If it is one, use a dynamic reference. Otherwise add --only {item.finding.id}"
-            raise Refusal("The variable has an opaque value, which could be a credential", step)
+            return True
+    return False
 
 
 def build_replacement_refusal() -> Refusal:

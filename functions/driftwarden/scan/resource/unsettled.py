@@ -18,7 +18,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.by_path.aliases import get_aliases
 
 UNSETTLED_REASON: Final = "a failed deploy may have changed it"
-_ADVICE: Final = "deploy again, or run `driftwarden drift` with --accept or --revert"
+_ADVICE: Final = "deploy again, or run `driftwarden drift` with --revert"
 
 
 def find_unsettled(record: ResourceState, path: Path) -> set[str]:

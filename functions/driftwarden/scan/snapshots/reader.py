@@ -27,7 +27,10 @@ from driftwarden.scan.snapshots.storage.document import StackSnapshot, parse_sna
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes, decrypt_key
 from driftwarden.scan.snapshots.values.deployments import follow_resources
 
-NOT_CHECKED = "Changes that only a snapshot shows, such as a changed secret value, were not checked."
+NOT_CHECKED = (
+    "Without a snapshot, only about one in five edits of properties that the template omits is found. The "
+    "others, and changed secret values, were not checked."
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

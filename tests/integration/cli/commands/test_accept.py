@@ -1,28 +1,41 @@
-"""`driftwarden accept ID` and its withdrawal, through the scanner handler and the CLI."""
+"""`accept` and `ignore` with a deployment, through the scanner handler and the CLI."""
 
 from __future__ import annotations
 
 import io
 import json
+from datetime import date, timedelta
+from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
 
 import pytest
 
-from driftwarden.cli.commands.accept import run as command
 from driftwarden.cli.deployment_lookup import DeploymentLookup
+from driftwarden.cli.lookup import rescan
+from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.finding_ids import compute_finding_id
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
-from tests.support.memory.acceptances import EDITS, list_drift, list_entries, watched
+from tests.support.memory.acceptances import EDITS, drift, list_drift, list_entries, watched
 from tests.support.memory.memory_aws import CALLER
 from tests.support.memory.watched_stack import LOCATIONS, STATE, WatchedStack
 
 __all__ = ["watched"]
 
+CONFIRMED = ("--reason", "hotfix", "--yes")
+LAST_DAY = str(date.today() + timedelta(days=7))
+
 
 def run(stack: WatchedStack, name: str, *options: str) -> CliResult:
-    finding_id = compute_finding_id(stack.id, *stack.locate(name))
-    return invoke_cli_without_capsys("accept", finding_id, *stack.options, *options)
+    return respond(stack, "accept", get_id(stack, name), *options)
+
+
+def respond(stack: WatchedStack, *arguments: str) -> CliResult:
+    return invoke_cli_without_capsys(*arguments, *stack.options)
+
+
+def get_id(stack: WatchedStack, name: str) -> str:
+    return compute_finding_id(stack.id, *stack.locate(name))
 
 
 def accept(stack: WatchedStack, name: str) -> CliResult:
@@ -48,9 +61,9 @@ def alerts(watched: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> list[dict[
         return json.loads(json.dumps(watched.response))
 
     monkeypatch.setattr(DeploymentLookup, "find", lambda *_: Mock(list_targets=lambda _: []))
-    monkeypatch.setattr(command, "find_stack_scanner", lambda *_: None)
-    monkeypatch.setattr(command, "invoke_scanner", invoke)
-    monkeypatch.setattr("driftwarden.cli.commands.accept.review.scan_stacks", None)
+    monkeypatch.setattr(rescan, "find_stack_scanner", lambda *_: None)
+    monkeypatch.setattr(rescan, "invoke_scanner", invoke)
+    monkeypatch.setattr("driftwarden.cli.lookup.selection.scan_stacks", None)
     return sent
 
 
@@ -97,6 +110,18 @@ def test_withdrawal_works_without_a_scanner_and_after_a_deployment(
     assert (result := withdraw(watched, name)).status == 0, result.output
     assert list_drift(watched.scan()) == [LOCATIONS[name]]
     assert "is not accepted" in withdraw(watched, name).err
+
+
+@pytest.mark.parametrize(("name", "value"), EDITS)
+def test_local_file_accepts_each_kind_of_value_and_nothing_is_stored(
+    watched: WatchedStack, tmp_path: Path, name: str, value: int
+) -> None:
+    edit(watched, name, value)
+    stored = dict(watched.objects)
+    local = ("--ignore-file", str(tmp_path / "ignore.toml"))
+    result = run(watched, name, *CONFIRMED, *local)
+    assert (result.status, watched.objects == stored) == (0, True), result.output
+    assert (drift(watched, "--strict", *local).status, drift(watched, "--strict").status) == (0, 1)
 
 
 def test_forged_earlier_value_does_not_replace_the_template(watched: WatchedStack) -> None:
@@ -150,3 +175,79 @@ def test_declined_question_and_missing_reason_write_nothing(
     assert "critical: admin port open to the internet" in declined.out
     assert "--reason" in run(watched, "Ssh", "--yes").err
     assert (declined.status, list_entries(watched)) == (1, [])
+
+
+@pytest.mark.usefixtures("alerts")
+class TestSeveralFindings:
+    @pytest.fixture
+    def ids(self, watched: WatchedStack) -> list[str]:
+        watched.live |= {"Queue": 90, "Cost": 1}
+        watched.scan()
+        return [get_id(watched, "Queue"), get_id(watched, "Cost")]
+
+    @pytest.mark.parametrize("selection", ["ids", "stack", "pattern", "stack and id"])
+    def test_are_accepted_until_a_day_without_a_change_of_the_state(
+        self, watched: WatchedStack, ids: list[str], selection: str
+    ) -> None:
+        names = {"ids": ids, "stack": ["Shop"], "pattern": ["Sh*", "*"], "stack and id": ["Shop", ids[0]]}
+        state = watched.objects.get(STATE)
+        result = respond(watched, "accept", *names[selection], "--expires", LAST_DAY, *CONFIRMED)
+        assert (result.status, result.out.count("Author:"), watched.response["exitStatus"]) == (0, 2, 0)
+        assert [entry["expires"] for entry in list_entries(watched)] == [LAST_DAY] * 2
+        assert watched.objects.get(STATE) == state
+
+        assert "no open finding" in respond(watched, "accept", "Shop", *CONFIRMED).out
+        assert respond(watched, "accept", *ids, "--withdraw", "--yes").status == 0
+        assert (list_entries(watched), watched.response["exitStatus"]) == ([], 1)
+
+    def test_one_question_follows_the_whole_preview(
+        self, watched: WatchedStack, ids: list[str], monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
+        result = respond(watched, "accept", *ids, "--reason", "hotfix", "--expires", LAST_DAY)
+        preview, _, _ = result.out.partition(f"Accept these 2 values until the end of {LAST_DAY} (UTC)?")
+        assert (result.status, preview.count("Author:"), list_entries(watched)) == (1, 2, [])
+
+    def test_refused_id_stops_all_but_a_stack_accepts_the_rest(
+        self, watched: WatchedStack, ids: list[str]
+    ) -> None:
+        watched.deleted_queues.add(watched.physical_ids["Queue"])
+        watched.scan()
+        deleted = compute_finding_id(watched.id, "Queue", "")
+        assert respond(watched, "accept", ids[1], deleted, *CONFIRMED).status == 1
+        assert list_entries(watched) == []
+
+        result = respond(watched, "accept", "Shop", *CONFIRMED)
+        assert (result.status, len(list_entries(watched))) == (2, 1)
+        assert "is NOT accepted: its resource was deleted" in result.out
+
+    def test_ignore_scans_the_stack_once(self, watched: WatchedStack, ids: list[str]) -> None:
+        result = respond(watched, "ignore", *ids, "--expires", LAST_DAY, *CONFIRMED)
+        assert (result.status, result.err, watched.response["exitStatus"]) == (0, "", 0)
+        assert watched.objects[watched.ignore_file].decode().count(f"expires = {LAST_DAY}\n") == 2
+
+        assert respond(watched, "ignore", *ids, "--withdraw", "--yes").status == 0
+        assert watched.response["exitStatus"] == 1
+
+    def test_failed_scan_leaves_the_rule_and_names_the_command(
+        self, watched: WatchedStack, ids: list[str], monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr(rescan, "invoke_scanner", Mock(side_effect=DriftwardenError("Denied.")))
+        result = respond(watched, "ignore", ids[0], *CONFIRMED)
+        assert (result.status, "`driftwarden scan Shop" in result.err) == (0, True)
+        assert watched.ignore_file in watched.objects
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ("accept Shop --withdraw", "is not a finding id"),
+        ("ignore Shop --reason tuned", "is not a finding id"),
+        ("accept Shop --reason tuned --expires 2020-01-31", "in the past"),
+        ("accept Shop --withdraw --expires 2999-01-31", "cannot be combined"),
+        ("accept Shop --reason tuned --ignore-file missing/ignore.toml", "does not exist"),
+    ],
+)
+def test_wrong_arguments_are_refused(arguments: str, message: str) -> None:
+    result = invoke_cli_without_capsys(*arguments.split())
+    assert (result.status, message in result.err) == (1, True)

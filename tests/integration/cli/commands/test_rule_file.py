@@ -374,12 +374,22 @@ class TestIgnoreCommand:
         assert len(fleet.run()) == 1
         result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing", "--all-stacks", "--yes")
         assert "3 low, in 3 stack(s)" in result.out
-        assert f"driftwarden scan Shop0 --account {ACCOUNT} --stack-region us-east-1" in result.output
+        assert "For 2 other stacks, `status` changes with the next scan." in result.err
         self.tag(fleet, *STACKS)
         alerts = fleet.account.scan("Shop0")
         fleet.receive_alerts()
         assert summarize(alerts + fleet.run()) == [("notice", "low", 0)]
         assert list_findings() == {}
+
+    def test_preview_fits_80_columns(self, fleet: Shops) -> None:
+        self.tag(fleet, *STACKS[:2])
+        fleet.run()
+        result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing", "--all-stacks", "--yes")
+        lines = result.out.splitlines()
+        start = lines.index(f"  Shop1 in us-east-1 of account {ACCOUNT}")
+        assert lines[start + 1] == "    low  Queue:Tags.CostCenter"
+        assert '"Shop1"' in lines[start + 2]
+        assert max(map(len, lines[start : start + 3])) <= 80
 
     def test_only_a_grouped_tag_offers_a_rule_for_all_stacks(self, fleet: Shops) -> None:
         self.tag(fleet, *STACKS[:2])

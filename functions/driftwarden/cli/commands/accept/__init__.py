@@ -6,42 +6,67 @@ from dataclasses import dataclass
 
 import click
 
-from driftwarden.cli.help import SectionedCommand
-from driftwarden.cli.options import ScannerDataOptions, pass_options, scanner_data_options
+from driftwarden.cli.help import DocumentedCommand
+from driftwarden.cli.options import (
+    ResponseOptions,
+    pass_options,
+    region_filter_option,
+    response_options,
+    scanner_data_options,
+)
 from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import require_full_id
 
 
 @dataclass(frozen=True, kw_only=True)
-class AcceptOptions(ScannerDataOptions):
+class AcceptOptions(ResponseOptions):
     """The arguments and options of `accept`."""
 
-    finding_id: str
+    names: tuple[str, ...]
+    regions: tuple[str, ...]
     reason: str
     withdraw: bool
-    yes: bool
 
     def __post_init__(self) -> None:
         if not self.withdraw and not self.reason.strip():
             raise UsageError("Say why the change stays: add --reason TEXT.")
+        if self.withdraw and self.expires:
+            raise UsageError("--withdraw cannot be combined with --expires.")
+        if self.withdraw:
+            for name in self.names:
+                require_full_id(name)
 
 
 @click.command(
-    cls=SectionedCommand,
+    cls=DocumentedCommand,
     examples={
         "accept FINDING_ID --reason 'longer timeout for the import'": "Accept a value",
+        "accept Shop --reason 'reviewed' --expires 2099-01-31": "Accept a stack's findings until a day",
+        "accept FINDING_ID --reason 'tuned' --ignore-file ignore.toml": "Accept a value without a deployment",
         "accept FINDING_ID --withdraw": "Let it alert again",
     },
+    exit_statuses={
+        0: "Success.",
+        1: "An error, or you declined.",
+        2: "A named stack has a finding that cannot be accepted.",
+    },
 )
-@click.argument("finding_id", metavar="ID")
-@click.option("--reason", default="", help="Why the value is correct. Required, except with --withdraw.")
-@click.option("--withdraw", is_flag=True, help="Withdraw the finding's acceptance, so that it alerts again.")
-@click.option("-y", "--yes", is_flag=True, help="Skip confirmation.")
+@click.argument("names", nargs=-1, required=True, metavar="ID|STACK...")
+@click.option("--reason", default="", help="Why the values are correct. Required, except with --withdraw.")
+@click.option(
+    "--withdraw", is_flag=True, help="Withdraw the acceptances of these ids, so that they alert again."
+)
+@response_options
+@region_filter_option
 @scanner_data_options
 @pass_options(AcceptOptions)
 def accept(options: AcceptOptions) -> int:
-    """Accept a finding's live value as correct, so that it stops alerting.
+    """Accept live values as correct, so that their findings stop alerting.
 
-    If the value changes again, you get a new finding. The template stays as it is, so a deploy can overwrite
+    Name findings by their ids. A stack, or a pattern such as 'Shop-*', selects all its open findings. The
+    command shows the values, and asks first.
+
+    If a value changes again, you get a new finding. The template stays as it is, so a deploy can overwrite
     the value. To put the value in the template, use `keep`.
     """
     from driftwarden.cli.commands.accept.run import run_accept

@@ -1,156 +1,260 @@
-"""The `accept` command: accept one finding by its id, or withdraw that."""
+"""The `accept` command: accept the live values of findings, or withdraw that.
+
+An acceptance is stored beside the rule file. With `--ignore-file`, it is a rule that pins the value instead.
+"""
 
 from __future__ import annotations
 
-from contextlib import suppress
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import NamedTuple
 
 from driftwarden.cli.commands.accept import AcceptOptions
-from driftwarden.cli.commands.accept.review import load_for_review, open_stack_source
-from driftwarden.cli.exit_codes import FAILED, SUCCESS
-from driftwarden.cli.lookup.findings import StoredFinding, find_finding
-from driftwarden.cli.lookup.scanner_data import require_reports_bucket
-from driftwarden.cli.lookup.sources import locate_control_bucket
+from driftwarden.cli.commands.accept.review import NotAcceptableError, review_finding
+from driftwarden.cli.exit_codes import FAILED, PARTIAL, SUCCESS
+from driftwarden.cli.lookup.rescan import confirm_hidden, rescan_stacks
+from driftwarden.cli.lookup.rule_edit import (
+    RuleEdit,
+    could_be_credential,
+    edit_local_rules,
+    format_credential_caution,
+    open_stack_control,
+)
+from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding, Target
 from driftwarden.cli.options import DriftAction
 from driftwarden.cli.session import CommandSession, create_session
-from driftwarden.core.advice import format_cli_command, format_stack_command
-from driftwarden.core.errors import DeploymentNotFound, DriftwardenError, StackNotWatched, UsageError
-from driftwarden.core.finding_ids import compute_finding_id, require_full_id
-from driftwarden.core.formatting.lines import format_change_lines
+from driftwarden.core.advice import format_cli_command
+from driftwarden.core.errors import StateError, UsageError
+from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.lines import StyledLine, format_change_lines
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import SourceKind
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import StackId
 from driftwarden.core.property_paths import is_within
-from driftwarden.findings.storage.store import load_history
-from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
-from driftwarden.fleet.deployment.watched import WatchedStacks
-from driftwarden.remediation.accept import build_entry, find_refusal
-from driftwarden.reports.display import format_location
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.remediation.accept import AcceptedValue, store_acceptances
+from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
-from driftwarden.state.control import ControlStore, open_control_store
+from driftwarden.state.control import ControlStore
 
-_SUPPRESSED: Final = "it is already accepted, ignored or declared by another stack"
+
+class _Reviewed(NamedTuple):
+    """A finding that can be accepted, and what its acceptance records."""
+
+    item: SelectedFinding
+    value: AcceptedValue
 
 
 def run_accept(options: AcceptOptions) -> int:
-    """Accept a finding, or withdraw its acceptance.
+    """Accept findings, or withdraw their acceptances.
 
     Returns:
-        Exit code 0, or 1 if the user declined.
+        Exit code 0, 1 if the user declined, or 2 if a named stack has a finding that cannot be accepted.
 
     Raises:
-        UsageError: There is no such finding or acceptance, or the value cannot be accepted.
+        UsageError: There is no such finding or acceptance, or a finding that an id names cannot be accepted.
     """
-    session = create_session(options, action=DriftAction.ACCEPT)
-    require_full_id(options.finding_id)
-    reports = None
-    with suppress(DeploymentNotFound):
-        reports = require_reports_bucket(session)
-    stored = find_finding(session, reports, options.finding_id)
+    # A local rule must match what `drift` reports, and needs no bucket.
+    action = DriftAction.REPORT if options.ignore_file else DriftAction.ACCEPT
+    session = create_session(
+        options,
+        regions=options.regions,
+        ignore_file=options.ignore_file,
+        action=action,
+        trusts_absence=bool(options.ignore_file),
+    )
+    selector = FindingSelector(session)
+    targets = selector.locate(options.names)
 
-    session = session.with_state_location(stored.state_location)
-    command = _AcceptCommand(session=session, options=options, stored=stored, reports=reports)
-    control = command.open_store()
-    _ = control.bucket  # Fail before the question, if there is no place for the acceptance.
+    store: _LocalStore | _BucketStore
+    if options.ignore_file:
+        store = _LocalStore(session, options, edit_local_rules(session, options.ignore_file), selector)
+    else:
+        controls = {target.stored.stack: open_stack_control(session, target.stored) for target in targets}
+        store = _BucketStore(session, options, controls)
     if options.withdraw:
-        return command.withdraw(control)
-    return command.accept(control)
+        return store.withdraw(targets)
+
+    findings = selector.load(targets, allows_ended=False)
+    if not findings:
+        session.out.print_line("There is no open finding to accept.")
+        return SUCCESS
+    reviewed = _review_findings(session, findings)
+    if reviewed and not store.accept(reviewed):
+        return FAILED
+    if left := len(findings) - len(reviewed):
+        session.out.warn(f"{left:,} of {format_count(len(findings), 'finding')} could not be accepted.")
+        return PARTIAL
+    return SUCCESS
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _AcceptCommand:
-    """One run of the command. The session's options locate the state that the stack's scanner reads."""
+def _review_findings(session: CommandSession, findings: Sequence[SelectedFinding]) -> list[_Reviewed]:
+    """Print the findings, and return those that can be accepted. Raises UsageError for a named one."""
+    reviewed = []
+    lines: list[StyledLine] = []
+    refusals = []
+    for item in findings:
+        try:
+            value = review_finding(session, item)
+        except NotAcceptableError as error:
+            if item.is_named:
+                raise UsageError(
+                    f"{item.location} cannot be accepted: {error}. Nothing was changed."
+                ) from None
+            text = f"! {item.location} in stack {item.stack.description} is NOT accepted: {error}."
+            refusals.append(StyledLine(escape_controls(text), "warn"))
+        else:
+            reviewed.append(_Reviewed(item, value))
+            lines += _format_preview(session, item, value.finding)
+    session.out.print_lines([*lines, *refusals])
+    return reviewed
+
+
+def _format_preview(session: CommandSession, item: SelectedFinding, finding: Finding) -> Iterator[StyledLine]:
+    yield StyledLine(f"{finding.logical_id} in stack {item.stack.description}")
+    yield from format_change_lines(format_path(finding.path), finding.expected, finding.live)
+    yield StyledLine(f"        {finding.severity.level}: {finding.severity.reason}")
+    tracked = item.stored.tracked
+    if tracked is None:
+        explain = format_cli_command(session.deployment.name, "explain", item.id)
+        yield StyledLine(f"        Author: not looked up yet; run `{explain}`")
+        return
+    yield StyledLine(f"        Author: {escape_controls(tracked.author_description)}")
+    if finding.is_masked:
+        yield StyledLine(f"        This is the masked value that a scan found at {tracked.timeline.since}.")
+
+
+def _format_request(count: int, expires: str) -> str:
+    """Return the start of the question, such as `Accept these 2 values until the end of 2030-01-31 (UTC)`."""
+    text = "Accept this value"
+    if count > 1:
+        text = f"Accept these {count:,} values"
+    if expires:
+        text += f" until the end of {expires} (UTC)"
+    return text
+
+
+@dataclass(frozen=True, slots=True)
+class _LocalStore:
+    """Keeps acceptances as rules in the file of `--ignore-file`."""
 
     session: CommandSession
     options: AcceptOptions
-    stored: StoredFinding
-    reports: ReportBucket | None
+    edit: RuleEdit
+    selector: FindingSelector
 
-    def accept(self, control: ControlStore) -> int:
-        finding, value_hash, declaration_hash, stack_arn = load_for_review(
-            self.session, self.reports, self.stored, self.options.finding_id
-        )
-        if finding.suppression:
-            reason = _SUPPRESSED
-        else:
-            reason = find_refusal(finding, value_hash)
-        if reason:
-            raise UsageError(f"{format_location(finding)} cannot be accepted: {reason}.")
+    def accept(self, reviewed: Sequence[_Reviewed]) -> bool:
+        """Show the rules, write them if the user agrees, and return whether they did."""
+        session = self.session
+        reason = session.redactor.sanitize_text(self.options.reason)
+        for item, value in reviewed:
+            rule = format_ignore_rule(item.stack.name, value.finding, reason, pins_value=True)
+            self.edit.add(rule, self.options.expires)
+        self.edit.preview(session)
+        for item, value in reviewed:
+            if could_be_credential(value.finding):
+                session.out.print_lines([format_credential_caution(item)])
+            for other in self.edit.list_other_values(item):
+                session.out.warn(
+                    f"{other} hides another value of {item.location}. Delete it if it is outdated."
+                )
+        question = f"{_format_request(len(reviewed), self.options.expires)} in {self.edit.location}?"
+        if not session.confirm(question, assume_yes=self.options.yes):
+            return False
+        self.edit.save()
+        return True
 
-        out = self.session.out
-        stack = self.stored.stack
-        out.print_line(f"{finding.logical_id} in stack {stack.description}")
-        out.print_lines(format_change_lines(format_path(finding.path), finding.expected, finding.live))
-        out.print_line(f"        {finding.severity.level}: {finding.severity.reason}")
-        out.print_line(f"        Author: {self._describe_author()}")
-        if finding.is_masked and self.stored.tracked:
-            out.print_line(
-                f"        This is the masked value that a scan found at {self.stored.tracked.timeline.since}."
-            )
-        if not self.session.confirm(
-            "Accept this value? It stops alerting, and no revert undoes it.", assume_yes=self.options.yes
-        ):
+    def withdraw(self, targets: Sequence[Target]) -> int:
+        self.edit.remove(self.selector.load(targets, allows_ended=False), only_pinned=True)
+        self.edit.preview(self.session)
+        if not self.session.confirm(f"Change {self.edit.location}?", assume_yes=self.options.yes):
             return FAILED
-
-        text = self.session.redactor.sanitize_text(self.options.reason)
-        entry = build_entry(
-            finding, value_hash, declaration_hash, accepted_by=self.session.clients.caller_arn, reason=text
-        )
-        control.add_acceptances(stack.ref, stack_arn, {finding.logical_id: [entry]})
-        if stack.ref.is_placeholder:
-            out.print_line("✓ Accepted. A new critical value of this resource still alerts.")
-        else:
-            out.print_line("✓ Accepted. The template is unchanged, so a deploy can overwrite the value.")
-        out.print_line(f"To withdraw it: {self._format_command('accept', finding.id, '--withdraw')}")
-        if self._run_scanner() and self._is_still_open():
-            out.warn("The value has changed since, so the finding is still open. Review its new alert.")
+        self.edit.save()
         return SUCCESS
 
-    def withdraw(self, control: ControlStore) -> int:
+
+@dataclass(frozen=True, slots=True)
+class _BucketStore:
+    """Keeps acceptances where each stack's scanner reads them."""
+
+    session: CommandSession
+    options: AcceptOptions
+    controls: Mapping[StackId, ControlStore]
+
+    def accept(self, reviewed: Sequence[_Reviewed]) -> bool:
+        """Store the acceptances if the user agrees, and return whether they did."""
+        session = self.session
+        options = self.options
+        effect = "It stops alerting, and no revert undoes it."
+        if len(reviewed) > 1:
+            effect = "They stop alerting, and no revert undoes them."
+        question = f"{_format_request(len(reviewed), options.expires)}? {effect}"
+        if not session.confirm(question, assume_yes=options.yes):
+            return False
+
+        stored: list[SelectedFinding] = []
+        try:
+            for stack, group in group_by(reviewed, lambda entry: entry.item.stack).items():
+                store_acceptances(
+                    self.controls[stack],
+                    stack.ref,
+                    [entry.value for entry in group],
+                    accepted_by=session.clients.caller_arn,
+                    reason=session.redactor.sanitize_text(options.reason),
+                    expires=options.expires,
+                )
+                stored += [entry.item for entry in group]
+        except StateError as error:
+            if not stored:
+                raise
+            confirm_hidden(session, stored)
+            raise StateError(
+                f"Only the first {len(stored):,} of these values were accepted. {error}"
+            ) from error
+
+        if all(item.stack.ref.is_placeholder for item in stored):
+            session.out.print_line("✓ Accepted. A new critical value of this resource still alerts.")
+        else:
+            session.out.print_line(
+                "✓ Accepted. The template is unchanged, so a deploy can overwrite the value."
+            )
+        finding_id = stored[0].id if len(stored) == 1 else "ID"
+        command = format_cli_command(session.deployment.name, "accept", finding_id, "--withdraw")
+        session.out.print_line(f"To withdraw it: {command}")
+        confirm_hidden(session, stored)
+        return True
+
+    def withdraw(self, targets: Sequence[Target]) -> int:
         out = self.session.out
-        stack = self.stored.stack
-        document = control.load_acceptances(stack.ref)
-        logical_id, entry = self._find_entry(document)
-        out.print_line(f"{logical_id}:{format_path(entry.path)} in stack {stack.description}")
-        out.print_line(f"        accepted by {entry.accepted_by}: {entry.reason or 'no reason'}")
+        removals = []
+        for target in targets:
+            stack = target.stored.stack
+            document = self.controls[stack].load_acceptances(stack.ref)
+            logical_id, entry = self._find_entry(target, document)
+            removals.append((stack, document.stack_arn, logical_id, entry.path))
+            out.print_line(f"{logical_id}:{format_path(entry.path)} in stack {stack.description}")
+            out.print_line(f"        accepted by {entry.accepted_by}: {entry.reason or 'no reason'}")
         question = "Withdraw this acceptance? The finding alerts again, and can be reverted."
+        if len(targets) > 1:
+            question = "Withdraw these acceptances? The findings alert again, and can be reverted."
         if not self.session.confirm(question, assume_yes=self.options.yes):
             return FAILED
-        control.remove_acceptance(stack.ref, document.stack_arn, logical_id, entry.path)
+
+        for stack, stack_arn, logical_id, path in removals:
+            self.controls[stack].remove_acceptance(stack.ref, stack_arn, logical_id, path)
         out.print_line("✓ Withdrawn.")
-        self._run_scanner()
+        rescan_stacks(self.session, self.controls)
         return SUCCESS
 
-    def open_store(self) -> ControlStore:
-        """Return the store of the stack's acceptances. The control bucket has those of every account."""
-        stack = self.stored.stack
-        if stack.source is SourceKind.CDKD:
-            return open_stack_source(self.session, stack).store.control
-        name, owner = locate_control_bucket(self.session)
-        return open_control_store(owner, name, stack.account)
-
-    def _describe_author(self) -> str:
-        tracked = self.stored.tracked
-        if tracked and tracked.is_open:
-            return escape_controls(tracked.author_description)
-        return f"not looked up yet; run `{self._format_command('explain', self.options.finding_id)}`"
-
-    def _is_still_open(self) -> bool:
-        if self.reports is None:
-            return False
-        history = load_history(self.reports, self.stored.stack).record
-        return any(history.get_id(finding) == self.options.finding_id for finding in history.open_findings)
-
-    def _find_entry(self, document: AcceptanceDocument) -> tuple[str, AcceptanceEntry]:
+    def _find_entry(self, target: Target, document: AcceptanceDocument) -> tuple[str, AcceptanceEntry]:
         """Return the finding's acceptance. It can be at a shorter path, such as that of a whole list."""
-        stack = self.stored.stack
-        tracked = self.stored.tracked
+        stack = target.stored.stack
+        tracked = target.stored.tracked
         for logical_id, entries in document.resources.items():
             for entry in entries:
-                own_id = compute_finding_id(stack, logical_id, format_path(entry.path))
-                if own_id == self.options.finding_id:
+                if compute_finding_id(stack, logical_id, format_path(entry.path)) == target.id:
                     return logical_id, entry
                 if tracked is None or tracked.logical_id != logical_id:
                     continue
@@ -163,23 +267,5 @@ class _AcceptCommand:
                 for entry in entries:
                     if (format_path(entry.path), entry.accepted_at) == accepted:
                         return logical_id, entry
-        status = self._format_command("status", stack.name, "--all")
-        raise UsageError(f"This finding is not accepted. `{status}` lists the accepted ones.")
-
-    def _run_scanner(self) -> bool:
-        """Update the finding history now, and return whether that worked. A fleet might wait a day."""
-        try:
-            deployment = self.session.deployment.find()
-            scanner = find_stack_scanner(WatchedStacks(deployment.reports, deployment), self.stored.stack)
-            problem = invoke_scanner(deployment, scanner).get("skipped")
-        except (DeploymentNotFound, StackNotWatched):
-            return False
-        except DriftwardenError as error:
-            problem = error
-        if problem:
-            command = format_stack_command(self.session.deployment.name, "scan", self.stored.stack)
-            self.session.out.warn(f"`status` shows this after the next scan, or after `{command}`. {problem}")
-        return not problem
-
-    def _format_command(self, *arguments: str) -> str:
-        return format_cli_command(self.session.deployment.name, *arguments)
+        status = format_cli_command(self.session.deployment.name, "status", stack.name, "--all")
+        raise UsageError(f"The finding {target.id} is not accepted. `{status}` lists the accepted ones.")

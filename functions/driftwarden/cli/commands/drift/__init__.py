@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final, Literal
 
@@ -22,6 +21,7 @@ from driftwarden.cli.options import (
     interactive_option,
     json_option,
     output_option,
+    parse_expiry,
     pass_options,
     reports_option,
     stack_regions_option,
@@ -31,15 +31,6 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.formats import FORMATS
 
 _OUTPUT_FORMATS: Final = ("text", "json", *FORMATS, "diagnostics")
-
-
-def _parse_expiry(context: click.Context, parameter: click.Parameter, value: datetime | None) -> str:
-    """Return the day as YYYY-MM-DD, or "" if the acceptance does not expire."""
-    if value is None:
-        return ""
-    if value.date() < datetime.now(UTC).date():
-        raise click.BadParameter("the date is in the past.")
-    return value.date().isoformat()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -173,7 +164,7 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
     "--expires",
     type=click.DateTime(["%Y-%m-%d"]),
     metavar="YYYY-MM-DD",
-    callback=_parse_expiry,
+    callback=parse_expiry,
     help="With --accept: the last day (UTC) on which the values are accepted.",
 )
 @click.option("--revert", is_flag=True, help="Undo the edits with your own credentials.")

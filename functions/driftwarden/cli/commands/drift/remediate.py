@@ -16,9 +16,10 @@ from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.rule_file import requires_control_objects
 from driftwarden.cli.lookup.selectors import apply_selector, warn_unmatched_paths
 from driftwarden.cli.lookup.states import load_states
+from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession, warn_about_stack
-from driftwarden.core.advice import SOURCE_ADVICE
-from driftwarden.core.errors import DriftwardenError, StateUnreadable
+from driftwarden.core.advice import NAME_DEPLOYMENT, PROPOSED_RULE_FILE, SOURCE_ADVICE, format_cli_command
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, StateUnreadable
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import StackRef, StackState
@@ -147,13 +148,18 @@ def _require_readable_state(session: CommandSession, state: StackState) -> None:
 
 
 def _accept(session: CommandSession, options: DriftOptions, scanned: StackScanDetails) -> int:
+    ref = scanned.report.ref
+    if not session.store.control.has_bucket:
+        proposal = _propose_rule_file(options, scanned)
+        if not options.dry_run:
+            raise ConfigurationError(proposal, NAME_DEPLOYMENT)
+        session.out.warn(proposal)
     if not options.expires:
         check_version_writable(scanned.scanner.state)
     plan = plan_accept(scanned, reason=options.reason, expires=options.expires)
     session.out.print_lines(render_accept_plan(plan))
     session.out.print_lines(render_not_compared(scanned.report))
 
-    ref = scanned.report.ref
     advice = SOURCE_ADVICE[ref.source]
     fields = {"stack": format_stack(ref), "count": plan.count}
     if plan.count and not (options.dry_run or options.yes):
@@ -166,3 +172,18 @@ def _accept(session: CommandSession, options: DriftOptions, scanned: StackScanDe
         accept(session.store, plan, session.redactor)
         session.out.print_line(f"✓ {advice.accepted.format(**fields)}")
     return SUCCESS
+
+
+def _propose_rule_file(options: DriftOptions, scanned: StackScanDetails) -> str:
+    """Say how to accept the same findings in a local file."""
+    ref = scanned.report.ref
+    names = [ref.name]
+    if scanned.settings.only:
+        names = [item.id for item in scanned.report.findings if is_acceptable(item, scanned.settings)]
+    arguments = [*names, "--stack-region", ref.region, "--reason", options.reason or "intended change"]
+    if options.expires:
+        arguments += ["--expires", options.expires]
+    arguments += ["--ignore-file", str(options.ignore_file or PROPOSED_RULE_FILE)]
+    arguments += list_scan_arguments(("source", "profile", "role_arn"))
+    command = format_cli_command(options.deployment, "accept", *arguments)
+    return f"There is no deployment to store this in. To use a file that you keep in git, run: {command}"

@@ -11,7 +11,7 @@ from typing import Final
 
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.confirm import confirm_changes
-from driftwarden.cli.exit_codes import SUCCESS
+from driftwarden.cli.exit_codes import PARTIAL, SUCCESS
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.exit_codes import is_incomplete
@@ -34,9 +34,6 @@ from driftwarden.remediation.text.results import (
     render_summary,
 )
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
-
-PARTIAL: Final = 2
-"""Exit code of a revert that failed for, or refused, some resources."""
 
 _NON_FAILING_REFUSALS: Final = frozenset({RefusalKind.NOT_COMPARED, RefusalKind.LEFT_ALONE})
 

@@ -8,34 +8,36 @@ import click
 
 from driftwarden.cli.help import DocumentedCommand
 from driftwarden.cli.options import (
-    ScannerDataOptions,
+    ResponseOptions,
     connection_options,
     deployment_option,
     parse_severity,
     pass_options,
     reports_option,
+    response_options,
 )
 from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import require_full_id
 from driftwarden.core.model import SeverityLevel
 
 
 @dataclass(frozen=True, kw_only=True)
-class IgnoreOptions(ScannerDataOptions):
+class IgnoreOptions(ResponseOptions):
     """The arguments and options of `ignore`."""
 
-    finding_id: str
+    ids: tuple[str, ...]
     reason: str
     by: str
     stack_pattern: str
     max_severity: SeverityLevel | None
     all_stacks: bool
     withdraw: bool
-    yes: bool
 
     def __post_init__(self) -> None:
-        if self.withdraw and (self.reason or self.all_stacks or self.by or self.max_severity):
+        if self.withdraw and (self.reason or self.all_stacks or self.by or self.max_severity or self.expires):
             raise UsageError(
-                "--withdraw cannot be combined with --reason, --by, --max-severity or --all-stacks."
+                "--withdraw cannot be combined with --reason, --by, --max-severity, --expires or "
+                "--all-stacks."
             )
         if self.by and self.all_stacks:
             raise UsageError(
@@ -45,6 +47,8 @@ class IgnoreOptions(ScannerDataOptions):
             raise UsageError("--stack widens the rule of --by. Add --by, or use --all-stacks.")
         if not self.withdraw and not self.rule_reason.strip():
             raise UsageError("Say why the change is expected, with --reason.")
+        for finding_id in self.ids:
+            require_full_id(finding_id)
 
     @property
     def rule_reason(self) -> str:
@@ -59,10 +63,11 @@ class IgnoreOptions(ScannerDataOptions):
     examples={
         "ignore FINDING_ID --reason 'set by the scheduler'": "Ignore an edit of one resource",
         "ignore FINDING_ID --reason 'billing tag' --all-stacks": "Ignore it in every stack",
+        "ignore FINDING_ID --reason 'tuned' --ignore-file ignore.toml": "Ignore it without a deployment",
         "ignore FINDING_ID --withdraw": "Remove the rule",
     },
 )
-@click.argument("finding_id", metavar="ID")
+@click.argument("ids", nargs=-1, required=True, metavar="ID...")
 @click.option(
     "--reason", default="", help="Why the edit is expected. Required, except with --by or --withdraw."
 )
@@ -81,14 +86,14 @@ class IgnoreOptions(ScannerDataOptions):
     help="Hide nothing more severe, even if the finding got worse after its alert.",
 )
 @click.option("--all-stacks", is_flag=True, help="Apply the rule to every stack.")
-@click.option("--withdraw", is_flag=True, help="Remove the ignore rules that hide the finding.")
-@click.option("-y", "--yes", is_flag=True, help="Skip confirmation.")
+@click.option("--withdraw", is_flag=True, help="Remove the ignore rules that hide the findings.")
+@response_options
 @deployment_option
 @reports_option
 @connection_options
 @pass_options(IgnoreOptions)
 def ignore(options: IgnoreOptions) -> int:
-    """Add an ignore rule that hides a finding, now and later.
+    """Add ignore rules that hide findings, now and later.
 
     It shows what the rule would hide, and asks first. For a low or medium finding, the rule hides any value
     of this property, up to that severity. For a high or critical one, it hides only this value. With

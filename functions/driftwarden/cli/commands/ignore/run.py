@@ -1,99 +1,160 @@
-"""The `ignore` command. It uses only stored results, so it needs no access to the stack's resources."""
+"""The `ignore` command. For a finding that a scanner has reported, it needs no access to the resources."""
 
 from __future__ import annotations
 
 import glob
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 
 from driftwarden.cli.commands.ignore import IgnoreOptions
-from driftwarden.cli.commands.ignore.matches import (
-    hides_finding,
-    is_written_by,
-    print_effect_of_adding,
-    print_effect_of_removing,
-)
+from driftwarden.cli.commands.ignore.matches import find_matches, format_matches, locate_rules
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
-from driftwarden.cli.lookup.findings import StoredFinding, find_finding
-from driftwarden.cli.lookup.rule_file import get_rule_file_body, open_rule_file, print_change, save_rule_file
-from driftwarden.cli.lookup.scanner_data import require_reports_bucket
+from driftwarden.cli.lookup.findings import StoredFinding
+from driftwarden.cli.lookup.rescan import confirm_hidden, rescan_stacks
+from driftwarden.cli.lookup.rule_edit import (
+    RuleEdit,
+    could_be_credential,
+    edit_local_rules,
+    edit_stored_rules,
+    format_credential_caution,
+    open_stack_control,
+)
+from driftwarden.cli.lookup.rule_matching import is_written_by
+from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
 from driftwarden.cli.session import CommandSession, create_session
-from driftwarden.core.advice import format_cli_command, format_stack_command
-from driftwarden.core.errors import ConfigurationError, UsageError
-from driftwarden.core.finding_ids import complete_id, require_full_id
+from driftwarden.core.advice import format_cli_command
+from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Path, SeverityLevel, SourceKind
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
-from driftwarden.core.rules.rule_file import parse_rule_file
 from driftwarden.reports.rule_text import (
     format_author_rule,
     format_creator_rule,
     format_ignore_rule,
-    remove_ignore_rules,
 )
 from driftwarden.resources.registry import get_declaration
-from driftwarden.state.control import ControlStore
 
 
 def run_ignore(options: IgnoreOptions) -> int:
-    """Add a rule for a finding, or with `withdraw` remove those that hide it.
+    """Add a rule for each finding, or with `withdraw` remove those that hide them.
 
     Returns:
         Exit code 0, or 1 if the user declined.
     """
-    session = create_session(options)
-    finding_id = options.finding_id
-    require_full_id(finding_id)
-    bucket = require_reports_bucket(session)
-    target = find_finding(session, bucket, finding_id)
-    known_ids = []
-    if target.history:
-        known_ids = list(target.history.findings_by_id)
-    complete_id(finding_id, known_ids)  # Raises UsageError for an unknown id, and suggests a similar one.
-    finding = _require_finding(target)
+    session = create_session(
+        options, ignore_file=options.ignore_file, trusts_absence=bool(options.ignore_file)
+    )
+    selector = FindingSelector(session)
+    targets = selector.locate(options.ids)
+    by_file = group_by(targets, lambda target: locate_rules(session, target.stored))
+    edits = {key: _open_rule_file(session, group[0].stored) for key, group in by_file.items()}
+    findings = selector.load(targets, allows_ended=True)
 
-    control = _open_rule_file(session, target)
-    stored = control.fetch_rule_file()
-    old = get_rule_file_body(stored)
-    try:
-        rules = _parse_ignore_rules(old, control)
-    except ConfigurationError as error:
-        raise ConfigurationError(
-            "First fix the file, with `driftwarden rules show`.", *error.lines
-        ) from error
+    matches = []
+    for key, group in group_by(findings, lambda item: locate_rules(session, item.stored)).items():
+        matches += _plan_change(session, options, selector, edits[key], group)
 
-    if options.withdraw:
-        changed = [rule for rule in rules if hides_finding(rule, target)]
-        if not changed:
-            raise UsageError(f"No rule in {control.ignore_rules_uri} hides the finding {finding.id}.")
-        new = remove_ignore_rules(old.decode(), changed).encode()
-        print_change(session, old, new)
-        print_effect_of_removing(session, bucket, changed, target)
-    else:
-        table = "\n".join([*_format_rule(session, options, target, finding), ""])
-        new = (old.rstrip() + b"\n\n").lstrip() + table.encode()
-        changed = _parse_ignore_rules(new, control)[len(rules) :]
-        if _normalize(changed[0]) in map(_normalize, rules):
-            session.out.print_line(f"{control.ignore_rules_uri} already has this rule.")
-            return SUCCESS
-        print_change(session, old, new)
-        print_effect_of_adding(session, bucket, changed, target)
-
-    if not session.confirm(f"Change {control.ignore_rules_uri}?", assume_yes=options.yes):
-        return FAILED
-    save_rule_file(session, control, new, stored)
-    command = format_stack_command(options.deployment, "scan", target.stack)
-    session.out.print_note(f"`status` changes with each stack's next scan. To scan this one now: {command}")
+    if changed := [edit for edit in edits.values() if edit.has_changes]:
+        locations = " and ".join(edit.location for edit in changed)
+        if not session.confirm(f"Change {locations}?", assume_yes=options.yes):
+            return FAILED
+        for edit in changed:
+            edit.save()
+    if selector.reports:
+        _update_status(session, options, findings, matches)
     return SUCCESS
 
 
+def _open_rule_file(session: CommandSession, stored: StoredFinding) -> RuleEdit:
+    if session.ignore_file:
+        return edit_local_rules(session, session.ignore_file)
+    return edit_stored_rules(session, open_stack_control(session, stored))
+
+
+def _plan_change(
+    session: CommandSession,
+    options: IgnoreOptions,
+    selector: FindingSelector,
+    edit: RuleEdit,
+    findings: Sequence[SelectedFinding],
+) -> list[SelectedFinding]:
+    """Prepare and print the change of one rule file, and return all findings that it affects."""
+    values = [_require_finding(item) for item in findings]
+    cautions: list[StyledLine] = []
+    if options.withdraw:
+        title = "Findings that these rules hide"
+        rules = edit.remove(findings)
+    else:
+        title = "Findings that this would hide"
+        rules = []
+        for item, finding in zip(findings, values, strict=True):
+            rule = edit.add(_format_rule(session, options, item, finding), options.expires)
+            rules.append(rule)
+            cautions += _iter_cautions(session, rule, item, finding)
+    if not edit.has_changes:
+        noun = "this rule" if len(rules) == 1 else "these rules"
+        session.out.print_line(f"{edit.location} already has {noun}.")
+        return []
+
+    edit.preview(session)
+    found = find_matches(session, selector, rules, is_ignored=options.withdraw)
+    by_file = group_by(found, lambda item: locate_rules(session, item.stored))
+    matches = by_file.pop(locate_rules(session, findings[0].stored), [])
+    if selector.reports:
+        title += ", as of the last scans"
+    elif options.all_stacks or options.stack_pattern or options.withdraw:
+        title += " in the stacks of these ids"
+    session.out.print_lines([*format_matches(title, matches), *cautions])
+
+    for others in by_file.values():
+        if not options.withdraw and not any(item.id in options.ids for item in others):
+            session.out.warn(
+                f"{len(others):,} more stay open, because their stacks use another rule file. Repeat the "
+                f"command for {others[0].id}."
+            )
+    return matches
+
+
+def _iter_cautions(
+    session: CommandSession, rule: IgnoreRule, item: SelectedFinding, finding: Finding
+) -> Iterator[StyledLine]:
+    if finding.is_masked:
+        yield StyledLine(
+            f"{item.location} is masked, so the rule also hides later changes of the masked part.", "warn"
+        )
+    if session.ignore_file and rule.conditions and could_be_credential(finding):
+        yield format_credential_caution(item)
+
+
+def _update_status(
+    session: CommandSession,
+    options: IgnoreOptions,
+    findings: Sequence[SelectedFinding],
+    matches: Sequence[SelectedFinding],
+) -> None:
+    """Scan the stacks of the given ids. A rule for all stacks could otherwise start hundreds of scans."""
+    stacks = {item.stack for item in findings}
+    if options.withdraw:
+        rescan_stacks(session, stacks)
+    else:
+        confirm_hidden(session, findings)
+    if others := {item.stack for item in matches} - stacks:
+        session.out.print_note(
+            f"For {format_count(len(others), 'other stack')}, `status` changes with the next scan."
+        )
+
+
 def _format_rule(
-    session: CommandSession, options: IgnoreOptions, target: StoredFinding, finding: Finding
+    session: CommandSession, options: IgnoreOptions, target: SelectedFinding, finding: Finding
 ) -> list[str]:
     """Return the TOML lines of the rule that the options ask for."""
+    reason = session.redactor.sanitize_text(options.rule_reason)
     limit = options.max_severity or SeverityLevel.CRITICAL
     if not (options.by or limit.is_at_least(finding.severity.level)):
         explain = format_cli_command(options.deployment, "explain", finding.id)
@@ -101,10 +162,10 @@ def _format_rule(
             f"The finding is now {finding.severity.level}, not {limit}. See why with `{explain}`."
         )
     if options.all_stacks:
-        return format_ignore_rule(None, finding, options.rule_reason)
+        return format_ignore_rule(None, finding, reason)
     name = target.stack.name
     if not options.by:
-        return format_ignore_rule(name, finding, options.rule_reason)
+        return format_ignore_rule(name, finding, reason)
 
     try:
         role = shorten_role(parse_role(options.by), target.stack.account)
@@ -113,15 +174,9 @@ def _format_rule(
     pattern = options.stack_pattern or glob.escape(name)
     if not fnmatchcase(name, pattern):
         raise UsageError(f"--stack: the pattern must match the finding's stack, {name}.")
-    is_covered = is_written_by(target, role) and limit.is_at_least(finding.severity.level)
-    if target.tracked and target.tracked.is_open and not is_covered:
-        author = escape_controls(target.tracked.author_description)
-        session.out.warn(
-            f"the rule does not hide the finding's present {target.tracked.level} value. "
-            f"Its author: {author}."
-        )
+    _warn_if_uncovered(session, target, role, limit)
     if target.stack.ref.is_placeholder:
-        return format_creator_rule(role, options.rule_reason)
+        return format_creator_rule(role, reason)
     role_level = _find_role_level(target, role)
     level = role_level or finding.severity.highest_level
     # An alert has the level that an override has set, but a rule needs the built-in one.
@@ -134,7 +189,22 @@ def _format_rule(
             f"The finding's path contains an address, so the rule covers all of {format_path(path)}: "
             f"any entry that role {role} adds, changes or removes, up to its max_severity."
         )
-    return format_author_rule(pattern, finding.logical_id, path, role, level, options.rule_reason)
+    return format_author_rule(pattern, finding.logical_id, path, role, level, reason)
+
+
+def _warn_if_uncovered(
+    session: CommandSession, target: SelectedFinding, role: str, limit: SeverityLevel
+) -> None:
+    """Warn unless a rule for a role is known to hide the finding's present value."""
+    tracked = target.stored.tracked
+    is_covered = is_written_by(target, role) and limit.is_at_least(_require_finding(target).severity.level)
+    if tracked is None:
+        session.out.warn(f"the rule hides {target.location} only if CloudTrail shows that {role} set it.")
+    elif tracked.is_open and not is_covered:
+        author = escape_controls(tracked.author_description)
+        session.out.warn(
+            f"the rule does not hide the finding's present {tracked.level} value. Its author: {author}."
+        )
 
 
 def _is_in_address_list(finding: Finding) -> bool:
@@ -143,24 +213,20 @@ def _is_in_address_list(finding: Finding) -> bool:
     return declaration is not None and len(finding.path) > 1 and finding.path[0] in declaration.address_lists
 
 
-def _find_role_level(target: StoredFinding, role: str) -> SeverityLevel | None:
+def _find_role_level(target: SelectedFinding, role: str) -> SeverityLevel | None:
     """Return the severity of a role's last value, if a value that may be worse has replaced it."""
-    if target.tracked is None or is_written_by(target, role):
+    tracked = target.stored.tracked
+    if tracked is None or is_written_by(target, role):
         return None
-    for edit in reversed(target.tracked.revisions.edits):
+    for edit in reversed(tracked.revisions.edits):
         is_own_value = edit.author and edit.author.role == role and not edit.is_undo
         if is_own_value and edit.level is not SeverityLevel.CRITICAL:
             return edit.level
     return None
 
 
-def _normalize(rule: IgnoreRule) -> IgnoreRule:
-    """Remove the position and the reason, which do not change what a rule hides."""
-    return replace(rule, number=0, line=0, reason="")
-
-
-def _require_finding(target: StoredFinding) -> Finding:
-    if target.tracked and not target.tracked.path:
+def _require_finding(target: SelectedFinding) -> Finding:
+    if not target.path:
         raise UsageError(
             "A rule ignores a property. This finding is about a deleted resource, or a failed or incomplete "
             "scan. `driftwarden explain ID` shows what to do."
@@ -168,18 +234,3 @@ def _require_finding(target: StoredFinding) -> Finding:
     if target.finding is None:
         raise UsageError("The finding's report is no longer stored. Run `driftwarden scan STACK` first.")
     return target.finding
-
-
-def _open_rule_file(session: CommandSession, target: StoredFinding) -> ControlStore:
-    stack = target.stack
-    if stack.source is SourceKind.CDKD and stack.account != session.clients.account_id:
-        raise ConfigurationError(
-            f"The rules of {stack.name} are in cdkd's state bucket in account {stack.account}. "
-            "Pass --role-arn with a role in that account that can write them."
-        )
-    return open_rule_file(session.with_state_location(target.state_location), stack.source)
-
-
-def _parse_ignore_rules(body: bytes, control: ControlStore) -> list[IgnoreRule]:
-    rules = parse_rule_file(body, control.ignore_rules_uri, control.kind).rules
-    return [rule for rule in rules if isinstance(rule, IgnoreRule)]

@@ -8,9 +8,6 @@ has its own template, so each of its edits is refused with the command that keep
 from __future__ import annotations
 
 import shlex
-import shutil
-import stat
-import tempfile
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -33,7 +30,7 @@ from driftwarden.core.findings import ResourceResult, StackReport, SuppressionKi
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.model import StackRef, StackState
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.core.text_files import encode_like, read_text
+from driftwarden.core.text_files import read_text, replace_text
 from driftwarden.keep.advice import is_generated
 from driftwarden.keep.diff import format_diff
 from driftwarden.keep.no_echo import register_no_echo
@@ -122,7 +119,7 @@ def _write_if_wanted(
         session.out.print_lines(StyledLine(line, may_wrap=False) for line in diff.splitlines())
     if not session.confirm(f"Change {file}?", assume_yes=assume_yes):
         return False
-    _write_template(file, before, after)
+    replace_text(file, before, after)
     session.out.print_line("The file was changed.")
     return True
 
@@ -151,20 +148,6 @@ def _get_assembly_folder(path: Path) -> Path:
     if path.is_file():
         return path.parent
     return path
-
-
-def _write_template(file: Path, before: str, after: str) -> None:
-    """Replace the file in one step, so that an interruption cannot leave half a template."""
-    file = file.resolve()
-    if read_text(file) != before:
-        raise UsageError(f"{file} changed since it was read. Run the command again.")
-    if not file.stat().st_mode & stat.S_IWUSR:  # Replacing a file needs no permission to write it.
-        raise UsageError(f"{file} is read-only.")
-    with tempfile.TemporaryDirectory(dir=file.parent) as folder:
-        patched = Path(folder, file.name)
-        patched.write_bytes(encode_like(after, file.read_bytes()))
-        shutil.copymode(file, patched)
-        patched.replace(file)
 
 
 def _scan_selected(session: CommandSession, ref: StackRef, selectors: Sequence[str]) -> _ScannedStack:

@@ -1,0 +1,163 @@
+"""Adds and removes the rules of `accept` and `ignore`, in the stored rule file or in a local one."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+from driftwarden.cli.lookup.findings import StoredFinding
+from driftwarden.cli.lookup.rule_file import get_rule_file_body, print_change, save_rule_file
+from driftwarden.cli.lookup.rule_matching import hides_finding, matches_location
+from driftwarden.cli.lookup.selection import SelectedFinding, require_own_account
+from driftwarden.cli.lookup.sources import locate_control_bucket, switch_source
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.advice import NAME_DEPLOYMENT, PROPOSED_RULE_FILE
+from driftwarden.core.errors import ConfigurationError, UsageError
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.model import SourceKind
+from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.core.rules.rule_file import parse_rule_file
+from driftwarden.core.text_files import decode_text, read_text, replace_text
+from driftwarden.keep.values.eligibility import has_opaque_variable
+from driftwarden.reports.rule_text import append_rule, remove_ignore_rules
+from driftwarden.state.control import ControlStore, open_control_store
+
+
+class RuleEdit:
+    """A pending change of one rule file. Nothing is written before `save`.
+
+    Attributes:
+        location: The file's path or S3 URI.
+
+    Raises:
+        ConfigurationError: The file is invalid.
+    """
+
+    def __init__(self, location: str, kind: SourceKind, text: str, write: Callable[[str], None]) -> None:
+        self.location = location
+        self._kind = kind
+        self._write = write
+        self._old = text
+        self._new = text
+        self._rules = self._parse(text)
+
+    @property
+    def has_changes(self) -> bool:
+        return self._new != self._old
+
+    def add(self, lines: Sequence[str], expires: str) -> IgnoreRule:
+        """Append the TOML lines of a rule, unless the file has an equal rule, and return the rule."""
+        if expires:
+            lines = [*lines, f"expires = {expires}"]
+        (rule,) = self._parse(append_rule("", lines))
+        if _normalize(rule) not in map(_normalize, self._rules):
+            self._new = append_rule(self._new, lines)
+            self._rules.append(rule)
+        return rule
+
+    def list_other_values(self, item: SelectedFinding) -> list[IgnoreRule]:
+        """Return the unexpired rules that pin another value at the finding's path."""
+        today = datetime.now(UTC).date()
+        pinned = [rule for rule in self._rules if rule.conditions and not rule.has_expired(today)]
+        return [rule for rule in pinned if matches_location(rule, item) and not hides_finding(rule, item)]
+
+    def remove(self, findings: Sequence[SelectedFinding], *, only_pinned: bool = False) -> list[IgnoreRule]:
+        """Remove and return the rules that hide the findings. Raises UsageError if one of them has none."""
+        candidates = [rule for rule in self._rules if rule.conditions or not only_pinned]
+        for item in findings:
+            if not any(hides_finding(rule, item) for rule in candidates):
+                verb = "accepts" if only_pinned else "hides"
+                raise UsageError(f"No rule in {self.location} {verb} the finding {item.id}.")
+        removed = [rule for rule in candidates if any(hides_finding(rule, item) for item in findings)]
+        self._new = remove_ignore_rules(self._old, removed)
+        return removed
+
+    def preview(self, session: CommandSession) -> None:
+        """Print the change. Raises ConfigurationError if it would make the file invalid."""
+        try:
+            self._parse(self._new)
+        except ConfigurationError as error:
+            problem = "The file's layout does not allow another [[ignore]] table. Add the rule by hand."
+            raise ConfigurationError(problem, *error.lines) from error
+        print_change(session, self._old.encode(), self._new.encode())
+
+    def save(self) -> None:
+        """Write the change. Raises DriftwardenError if that fails, or if the file has changed meanwhile."""
+        self._write(self._new)
+
+    def _parse(self, text: str) -> list[IgnoreRule]:
+        rules = parse_rule_file(text.encode(errors="surrogatepass"), self.location, self._kind).rules
+        return [rule for rule in rules if isinstance(rule, IgnoreRule)]
+
+
+def _normalize(rule: IgnoreRule) -> IgnoreRule:
+    """Remove the position and the reason, which do not change what a rule hides."""
+    return replace(rule, number=0, line=0, reason="")
+
+
+def edit_local_rules(session: CommandSession, file: Path) -> RuleEdit:
+    """Start a change of a local file, which may not exist yet. Raises ConfigurationError if it is invalid."""
+    old = None
+    if file.exists():
+        old = read_text(file)
+
+    def write(text: str) -> None:
+        replace_text(file, old, text)
+        session.out.print_line(
+            f"✓ Wrote {file}. It applies only where you pass `--ignore-file {file}`. No scanner reads it."
+        )
+
+    return RuleEdit(str(file), SourceKind.CLOUDFORMATION, old or "", write)
+
+
+def edit_stored_rules(session: CommandSession, control: ControlStore) -> RuleEdit:
+    """Start a change of the rule file in a bucket. Raises ConfigurationError if it is invalid."""
+    stored = control.fetch_rule_file()
+    uri = control.ignore_rules_uri
+
+    def write(text: str) -> None:
+        save_rule_file(session, control, text.encode(), stored)
+
+    try:
+        return RuleEdit(uri, control.kind, decode_text(get_rule_file_body(stored), uri), write)
+    except ConfigurationError as error:
+        raise ConfigurationError(
+            "First fix the file, with `driftwarden rules show`.", *error.lines
+        ) from error
+
+
+def open_stack_control(session: CommandSession, stored: StoredFinding) -> ControlStore:
+    """Return the store of a stack's acceptances and rules. The control bucket serves every account.
+
+    Raises:
+        ConfigurationError: There is none. The message proposes a local file.
+        UsageError: It is cdkd's state bucket in another account.
+    """
+    stack = stored.stack
+    advice = f"To use a file that you keep in git, add `--ignore-file {PROPOSED_RULE_FILE}`."
+    if stack.source is SourceKind.CDKD:
+        require_own_account(session, stack)
+        if stored.history is None:
+            session.out.print_note(f"There is no deployment, so cdkd's state bucket is used. {advice}")
+        return switch_source(session.with_state_location(stored.state_location), stack.source).store.control
+    name, owner = locate_control_bucket(session)
+    if not name:
+        raise ConfigurationError(f"There is no deployment to store this in. {advice}", NAME_DEPLOYMENT)
+    control = open_control_store(owner, name, stack.account)
+    _ = control.bucket  # Fail before the preview if the bucket is missing.
+    return control
+
+
+def could_be_credential(finding: Finding) -> bool:
+    """Return whether `keep` would refuse to write a finding's value, although reports do not mask it."""
+    return has_opaque_variable(finding.path, finding.expected, finding.live)
+
+
+def format_credential_caution(item: SelectedFinding) -> StyledLine:
+    """Return what the preview says before such a value is written to a local file."""
+    return StyledLine(
+        f"The value of {item.location} could be a credential. If it is, keep this file out of git.", "warn"
+    )

@@ -1,0 +1,271 @@
+"""Finds the findings that `accept` and `ignore` are given, by their ids or by their stacks.
+
+A finding is taken from a scanner's report if there is one, because a responder cannot read resources.
+Otherwise its stack is scanned with the caller's credentials. With `--ignore-file` it always is, because a
+scanner applies other rules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from driftwarden.cli.lookup.findings import (
+    StoredFinding,
+    find_finding,
+    list_open_findings,
+    load_stored_finding,
+)
+from driftwarden.cli.lookup.rule_file import load_ignore_rules
+from driftwarden.cli.lookup.scanner_data import add_snapshots, require_reports_bucket
+from driftwarden.cli.lookup.sources import switch_source
+from driftwarden.cli.lookup.stacks import StackSearch
+from driftwarden.cli.session import CommandSession, warn_about_stack
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, StateError, UsageError
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.finding_ids import describe_unknown_id, is_finding_id, require_full_id
+from driftwarden.core.findings import Finding, StackReport, Suppression
+from driftwarden.core.formatting.names import find_similar, format_count
+from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import Path, ResourceState, SeverityLevel, StackId, StackState
+from driftwarden.core.stack_query import StackQuery
+from driftwarden.reports.storage.keys import HISTORIES
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.evaluate.finding_ids import select_findings
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import scan_stacks
+
+
+class Target(NamedTuple):
+    """One finding of a stack, with what the deployment stored. Without `id`, all its open findings."""
+
+    stored: StoredFinding
+    id: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SelectedFinding:
+    """A finding from a finding history, or from the command's own scan.
+
+    Attributes:
+        finding: Its values. None if no report has them, as for a failed scan.
+        resource: Its resource. From a history, it has no properties.
+        state: Its stack, if the command scanned it.
+        is_named: Whether the user gave its id.
+    """
+
+    stored: StoredFinding
+    id: str
+    finding: Finding | None
+    resource: ResourceState = field(repr=False)
+    path: Path
+    level: SeverityLevel
+    suppression: Suppression | None
+    state: StackState | None = field(default=None, repr=False)
+    is_named: bool = False
+
+    @classmethod
+    def from_history(cls, stored: StoredFinding) -> SelectedFinding:
+        """Convert a finding that its stack's history has."""
+        tracked = stored.tracked
+        if tracked is None:
+            raise UsageError(describe_unknown_id(stored.id))
+        resource = ResourceState(
+            logical_id=tracked.logical_id,
+            resource_type=tracked.type,
+            physical_id=tracked.resource.physical_id,
+            properties={},
+            construct_path=tracked.resource.construct_path,
+        )
+        return cls(
+            stored=stored,
+            id=stored.id,
+            finding=stored.finding,
+            resource=resource,
+            path=parse_path(tracked.path),
+            level=tracked.level,
+            suppression=tracked.suppression,
+        )
+
+    @classmethod
+    def from_scan(cls, stored: StoredFinding, state: StackState, finding: Finding) -> SelectedFinding:
+        """Convert a finding of the command's own scan. `stored` gives only its stack."""
+        return cls(
+            stored=replace(stored, tracked=None),
+            id=finding.id,
+            finding=finding,
+            resource=state.records[finding.logical_id],
+            path=finding.path,
+            level=finding.severity.level,
+            suppression=finding.suppression,
+            state=state,
+        )
+
+    @property
+    def stack(self) -> StackId:
+        return self.stored.stack
+
+    @property
+    def location(self) -> str:
+        """The resource and the path, such as `Orders:Tags.team`."""
+        if not self.path:
+            return self.resource.logical_id
+        return f"{self.resource.logical_id}:{format_path(self.path)}"
+
+
+class FindingSelector:
+    """Selects findings in two steps, so that a command can check its store before anything is scanned.
+
+    Attributes:
+        reports: The deployment's bucket, if there is one and the command changes what its scanners read.
+        scanned: Every finding of the stacks that `load` has scanned.
+    """
+
+    def __init__(self, session: CommandSession) -> None:
+        self._session = session
+        self._snapshots = _find_reports_bucket(session)
+        self.reports = None if session.ignore_file else self._snapshots
+        self.scanned: list[SelectedFinding] = []
+
+    def locate(self, names: Sequence[str]) -> list[Target]:
+        """Return the targets of finding ids, and of stack names or patterns with their nested stacks.
+
+        Raises:
+            UsageError: An id is cut off, or a name is ambiguous.
+            StateError: No stack matches an argument, or the stacks could not be listed.
+        """
+        targets = []
+        ids = [name for name in dict.fromkeys(names) if is_finding_id(name)]
+        for finding_id in ids:
+            require_full_id(finding_id)
+        for first, *others in group_by(ids, lambda text: text.partition("-")[0]).values():
+            stored = find_finding(self._session, self.reports, first)
+            targets.append(Target(stored, first))
+            targets += [Target(self._load_stored(stored.stack, text), text) for text in others]
+
+        stacks = [stack for name in names if name not in ids for stack in self._find_stacks(name)]
+        return targets + [
+            Target(stored) for stored in map_concurrently(self._load_stored, sorted(set(stacks)))
+        ]
+
+    def load(self, targets: Sequence[Target], *, allows_ended: bool) -> list[SelectedFinding]:
+        """Return each finding once. With `allows_ended`, an id can name one that only a history still has.
+
+        Raises:
+            UsageError: No finding has an id, or a stack that must be scanned cannot be loaded.
+        """
+        selected = []
+        unreported = []
+        for target in targets:
+            stored = target.stored
+            if not _is_reported(target, allows_ended=allows_ended):
+                unreported.append(target)
+            elif target.id:
+                selected.append(replace(SelectedFinding.from_history(stored), is_named=True))
+            elif self.reports:
+                selected += map(SelectedFinding.from_history, list_open_findings(self.reports, stored))
+
+        by_source = group_by(unreported, lambda item: (item.stored.stack.source, item.stored.state_location))
+        for group in by_source.values():
+            selected += self._scan(group)
+
+        # A finding can be selected both by its id and by its stack. The id counts.
+        named = {item.id for item in selected if item.is_named}
+        return [item for item in selected if item.is_named or item.id not in named]
+
+    def _load_stored(self, stack: StackId, finding_id: str = "") -> StoredFinding:
+        if self.reports is None:
+            return StoredFinding(stack)
+        return load_stored_finding(self._session, self.reports, stack, finding_id)
+
+    def _find_stacks(self, name: str) -> list[StackId]:
+        """Search the stacks that scanners have reported, in any account, and then those of this account."""
+        session = self._session
+        if self.reports:
+            known = list(self.reports.list_stacks(HISTORIES))
+            query = StackQuery.parse(name, regions=session.regions or (), source=session.options.source)
+            if found := set(query.select(known)):
+                return [stack for stack in known if not found.isdisjoint(stack.with_ancestors)]
+        search = StackSearch(session, [name])
+        refs = search.select([name])
+        search.coverage.require_one_source(refs, "`accept`")
+        return [StackId.from_ref(ref, session.clients.account_id) for ref in refs]
+
+    def _scan(self, targets: Sequence[Target]) -> Iterator[SelectedFinding]:
+        """Scan the stacks of one source together, so that a secret of one is masked in all."""
+        by_stack = group_by(targets, lambda target: target.stored.stack)
+        first = targets[0].stored
+        source = switch_source(self._session.with_state_location(first.state_location), first.stack.source)
+        states = map_concurrently(lambda group: _load_state(source, group[0]), by_stack.values())
+
+        settings = ScanSettings(undeclared="drift", strict=True)
+        is_new_file = source.ignore_file and not source.ignore_file.exists()
+        if not is_new_file:
+            settings = replace(settings, ignore=load_ignore_rules(source))
+        settings = add_snapshots(source, settings, self._snapshots)
+        with source.out.show_progress("reading") as progress:
+            reports = scan_stacks(
+                states, source.clients, settings=settings, progress=progress, redactor=source.redactor
+            )
+
+        for group, state, report in zip(by_stack.values(), states, reports, strict=True):
+            found = [SelectedFinding.from_scan(group[0].stored, state, item) for item in report.findings]
+            self.scanned += found
+            ids = [target.id for target in group if target.id]
+            for finding in select_findings(ids, report.findings):
+                yield replace(SelectedFinding.from_scan(group[0].stored, state, finding), is_named=True)
+            if len(ids) < len(group):
+                _warn_if_incomplete(source, report)
+                yield from (item for item in found if not item.suppression)
+
+
+def _find_reports_bucket(session: CommandSession) -> ReportBucket | None:
+    try:
+        return require_reports_bucket(session)
+    except DeploymentNotFound:
+        return None
+    except ConfigurationError:
+        if not session.ignore_file:
+            raise
+        return None  # A local file needs no deployment, and `switch_source` warns of the failed lookup.
+
+
+def _is_reported(target: Target, *, allows_ended: bool) -> bool:
+    """Return whether a scanner has stored what the target selects."""
+    stored = target.stored
+    if not target.id:
+        return bool(stored.history and stored.history.updated_at)
+    if stored.tracked is None:
+        return False
+    is_suppressed = bool(stored.finding and stored.finding.suppression)
+    return allows_ended or stored.tracked.is_open or is_suppressed
+
+
+def require_own_account(session: CommandSession, stack: StackId) -> None:
+    """Raise UsageError if a stack is in another account than the caller's credentials."""
+    if stack.account != session.clients.account_id:
+        raise UsageError(f"The stack is in account {stack.account}. Add --role-arn with a role there.")
+
+
+def _load_state(source: CommandSession, target: Target) -> StackState:
+    """Load the target's stack. If that fails for an id, say also that no scanner reports it."""
+    stored = target.stored
+    try:
+        require_own_account(source, stored.stack)
+        return source.store.load(stored.stack.ref)
+    except (StateError, UsageError) as error:
+        if not (target.id and stored.history):
+            raise
+        message = f"No scanner reports {target.id} as open."
+        if similar := find_similar(target.id, stored.history.findings_by_id.keys() - {target.id}):
+            message += f" Did you mean: {similar[0]}?"
+        raise UsageError(f"{message} {error}") from error
+
+
+def _warn_if_incomplete(session: CommandSession, report: StackReport) -> None:
+    if count := sum(map(is_incomplete, report.resources)):
+        resources = format_count(count, "resource")
+        warn_about_stack(session, report.ref, [f"{resources} not compared. `driftwarden drift` says why."])
