@@ -167,9 +167,10 @@ def test_physical_name_needs_no_deployment(account: Account) -> None:
 
 
 def test_resources_that_share_a_name_are_all_explained(account: Account) -> None:
-    role = ("AWS::IAM::Role", "worker", {})
-    profile = ("AWS::IAM::InstanceProfile", "worker", {})
-    group = ("AWS::Logs::LogGroup", "/aws/lambda/worker", {})
+    properties: dict[str, Any] = {}
+    role = ("AWS::IAM::Role", "worker", properties)
+    profile = ("AWS::IAM::InstanceProfile", "worker", properties)
+    group = ("AWS::Logs::LogGroup", "/aws/lambda/worker", properties)
     account.cfn.deploy("Shop", {"Role": role, "Profile": profile, "Logs": group})
 
     def list_types(name: str) -> list[str]:

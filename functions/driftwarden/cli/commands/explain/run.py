@@ -18,7 +18,7 @@ from driftwarden.cli.commands.explain.stack import explain_stack
 from driftwarden.cli.commands.explain.text import format_explanation
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.findings import StoredFinding, find_finding, load_stored_finding
-from driftwarden.cli.lookup.physical_names import ARN, find_named_resources
+from driftwarden.cli.lookup.physical_names import ARN, NamedResource, find_named_resources
 from driftwarden.cli.lookup.resources import get_readable_resource
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket, open_event_history
