@@ -288,7 +288,7 @@ def destroy(config: Path, name: str | None, profile: str | None, region: str | N
     delete_stacks(clients, names[:-1])
     delete_stacks(clients, names[-1:])
     click.echo(
-        "Destroyed. Reports, acceptances, access logs and their key are retained until you delete them:"
+        "Destroyed. Reports, accepted values, access logs and their key are retained until you delete them:"
     )
     for bucket in buckets:
         click.echo(f"  s3://{bucket}")

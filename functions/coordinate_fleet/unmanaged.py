@@ -233,6 +233,6 @@ class PlaceholderPlanner:
             return search
         gap = (
             f"Resources created outside any stack in {search.region} of account {search.account} "
-            f"since {since} may be unreported. {reason} Each run tries again."
+            f"since {since} may be unreported. {reason} The fleet keeps trying."
         )
         return search.model_copy(update={"gap": redact_message(gap)})

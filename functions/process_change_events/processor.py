@@ -52,7 +52,7 @@ def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment)
     if errors:
         raise PublishError(
             f"{len(errors)} scans are delayed because they could not be started, first of {errors[0]}. "
-            "Check that this function's role may invoke the deployment's scanners and use the scan queue."
+            "Check that this function's role may invoke the scan functions and use the scan queue."
         )
     response = {"messages": len(messages), "scans": started}
     logger.info("Change events processed", extra={"result": response})

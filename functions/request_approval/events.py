@@ -25,7 +25,7 @@ from runtime.gate_events import FreeText, GateEvent, RunInput
 EXECUTED: Final = "executed"
 """Stands for the `RunStatus` of a run whose executor has finished, which depends on its results."""
 _UNRECEIVED_DECISION: Final = (
-    "The stored decision was not received by the run: either delivery failed or it was forged. "
+    "The stored decision was not received by the execution: either delivery failed or it was forged. "
     "Check the object's version history to find who wrote it."
 )
 

@@ -116,8 +116,8 @@ class GateEnvironment(RevertEnvironment):
             or decision.execution != run.decision.execution
         ):
             raise UnverifiedInvocationError(
-                f"The stored decision on plan {run.plan_id} does not match the one that the run received. "
-                "No action was taken. Check the object's version history to find who wrote it."
+                f"The stored decision on plan {run.plan_id} does not match the one that the execution "
+                "received. No action was taken. Check the object's version history to find who wrote it."
             )
         return decision
 

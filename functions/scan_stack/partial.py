@@ -98,9 +98,9 @@ def check_scan_needed(context: ScanContext) -> None:
     bucket = context.bucket
     stack = context.stack
     if event.is_event_scan and not event.changes_queue:
-        raise ScanSkipped(reason="change events are disabled for this stack")
+        raise ScanSkipped(reason="scans after each edit are disabled for this stack")
     if event.deadline and context.metadata.started > event.deadline:
-        raise ScanSkipped(reason="the run is out of time, so the next run scans this stack first")
+        raise ScanSkipped(reason="the fleet is out of time, so it scans this stack first the next time")
     can_wait = event.has_events or event.scan_interval_minutes <= _MAX_WAIT_MINUTES
     is_new_event = event.is_event_scan and not event.postponed
     if is_new_event and can_wait and load_history(bucket, stack).record.quiet_scans >= MAX_QUIET_SCANS:
@@ -127,7 +127,7 @@ def skip_scan(context: ScanContext, skipped: ScanSkipped) -> dict[str, Any]:
 def _note_waiting_event(context: ScanContext, reason: str) -> None:
     """Note the first event that waits for a scheduled scan, for `explain`."""
     at = format_timestamp(context.metadata.started)
-    note = {"waiting_event": f"A change event of {at} was not scanned: {reason}."}
+    note = {"waiting_event": f"An edit that CloudTrail reported at {at} was not scanned: {reason}."}
     try:
         stored = load_history(context.bucket, context.stack)
         if stored.record.updated_at and not stored.record.waiting_event:

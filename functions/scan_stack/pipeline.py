@@ -113,7 +113,7 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
             progress.nested_stacks = find_nested_stacks(store, event.ref)
         state = loading_state.result()
     if state is None and (event.is_event_scan or event.services):
-        raise ScanSkipped(reason="the stack no longer exists, which its next full scan reports")
+        raise ScanSkipped(reason="the stack no longer exists, which its next scheduled scan reports")
     if state is None:
         return _describe_destroyed(context, snapshots, store, clients)
 
@@ -148,7 +148,7 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
         warnings += (redactor.sanitize_text(" ".join(rule_file.problem)),)
     omitted = describe_omitted_reads(resource.resource_type for resource in report.resources)
     if omitted and settings.omits_costly_reads:
-        warnings = (f"{omitted} The daily full scan reads them.", *warnings)
+        warnings = (f"{omitted} The daily scan of all resources reads them.", *warnings)
     report = replace(report, warnings=(*report.warnings, *warnings))
     rules = record_rules(context, store.control, rule_file)
     inputs = build_inputs(context, state, rules)

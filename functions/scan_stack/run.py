@@ -47,7 +47,7 @@ _TIMEOUT_ALERT_MARGIN: Final = timedelta(seconds=20)
 _GRACE: Final = timedelta(seconds=5)
 _HISTORY_NOT_SAVED: Final = Notice(
     kind="historyNotSaved",
-    message="An earlier alert could not be recorded in the finding history. This alert replaces it.",
+    message="An earlier alert could not be recorded as sent. This alert replaces it.",
 )
 
 

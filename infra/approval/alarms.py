@@ -43,7 +43,7 @@ class GateAlarms(Construct):
             (
                 "CallRefused",
                 create_deployment_metric("CallsRefused", deployment),
-                "An invocation that bypassed the approval gate was rejected. See CloudTrail for the caller.",
+                "An invocation that bypassed the approval was rejected. See CloudTrail for the caller.",
             ),
         ):
             create_alarm(

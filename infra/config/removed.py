@@ -13,7 +13,7 @@ _ADVICE_BY_SETTING: Final = {
     "approver_groups": "List the allowed people in `approvers`, and set their number in `approvals`",
     "attribution": "Delete it: scans always look up authors in CloudTrail event history",
     "chat": "Delete it: every deployment has the chat topic, and publishes to it once a channel is connected",
-    "deployers": "Delete it: the writes of a deploy can start a partial scan, which reports no drift",
+    "deployers": "Delete it: the writes of a deploy can start a scan, which reports no drift",
     "outcome_subscriptions": "Add these recipients to `approval_subscriptions`, which get outcomes too",
     "state_file": "List the stack's types in `resource_types`, and the roles that reverts may pass in "
     "`pass_roles`",

@@ -143,7 +143,7 @@ class WatchedStack(StackTable):
 
     def _validate(self) -> None:
         if self.revert and self.role_arn and not self.revert_role_arn:
-            raise ValueError("revert: needs revert_role_arn with role_arn; the reader role cannot write")
+            raise ValueError("revert: needs revert_role_arn with role_arn; the role of role_arn cannot write")
         self._reject_unless(self.revert, ["revert_role_arn"], "without revert = true")
         super()._validate()
         self._reject_unless(self.is_remote, ["revert_role_arn"], "without role_arn")

@@ -39,7 +39,7 @@ def create_fleet_alarms(
         scope,
         f"Failed-{fleet.name}",
         metric=machine.metric_failed(period=cdk.Duration.minutes(5), statistic="Sum"),
-        description=f"The run of fleet {fleet.name} failed. Check the execution, then redrive it.",
+        description=f"The scan of fleet {fleet.name} failed. Check the execution, then redrive it.",
         topic=topic,
     )
     evaluation = compute_evaluation_periods(compute_max_interval(fleet.schedule))
@@ -63,7 +63,7 @@ def create_fleet_alarms(
             statistic="Maximum",
             period=cdk.Duration.minutes(5),
         ),
-        description=f"The last run of fleet {fleet.name} skipped stacks. In the reports bucket, "
+        description=f"The last scan of fleet {fleet.name} skipped stacks. In the reports bucket, "
         f"fleets/{fleet.name}/latest.html lists them with the reasons.",
         topic=topic,
     )

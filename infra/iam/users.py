@@ -110,8 +110,8 @@ class UserPolicies:
             self._state_locations.add(location)
             if len(self._state_locations) > _MAX_STATE_LOCATIONS:
                 cdk.Annotations.of(self.responders).add_warning(
-                    f"The responder policy has no room for the state bucket or prefix of {table.name}. Allow "
-                    "your responders its acceptances and rules in a policy of your own."
+                    f"The IAM policy for responding has no room for the state bucket or prefix of "
+                    f"{table.name}. Allow access to its accepted values and rules in your own policy."
                 )
                 continue
             bucket = f"arn:{cdk.Aws.PARTITION}:s3:::{name}"

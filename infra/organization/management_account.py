@@ -86,7 +86,7 @@ class OrganizationStack(RoleTemplate):
         if forwarding and targets.forwarders:
             regions = self.add_parameter(
                 "ForwardingRegions",
-                "Comma-separated regions that forward change events. IAM has its events in us-east-1.",
+                "Comma-separated regions that forward CloudTrail events. IAM has its events in us-east-1.",
                 r"^[a-z0-9-]+(,[a-z0-9-]+)*$",
             )
             parameters = hub | {"HubRegion": self._region}

@@ -74,8 +74,8 @@ class RoleTemplate(StandaloneTemplate):
     def _add_cli_principals_parameter(self) -> str:
         return self.add_parameter(
             "CliPrincipalArns",
-            "Comma-separated ARN patterns of hub account roles and users that may assume the reader role "
-            "from the CLI. Leave empty to allow none.",
+            "Comma-separated ARN patterns of the roles and users, in Driftwarden's account, that may "
+            "assume this stack's read-only role from the CLI. Leave empty to allow none.",
             r"^$|^arn:[\w-]+:iam::\d{12}:(role|user)/[\w+=.@/*-]+(,arn:[\w-]+:iam::\d{12}:(role|user)/[\w+=.@/*-]+)*$",
             default="",
         )
@@ -144,7 +144,8 @@ class MemberStack(RoleTemplate):
         """Return the value of `aws:PrincipalOrgID`. An empty parameter omits that condition key."""
         organization = self.add_parameter(
             "OrganizationId",
-            "The hub account's organization. This account need not belong to it. Empty if the hub has none.",
+            "The organization of the account where Driftwarden is installed. This account need not "
+            "belong to it. Empty if that account has none.",
             r"^(o-[a-z0-9]{10,32})?$",
         )
         is_set = cdk.CfnCondition(

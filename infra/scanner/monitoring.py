@@ -57,7 +57,7 @@ class ScannerAlarms(Construct):
             self,
             "Failed",
             metric=scanner.function.metric_errors(period=cdk.Duration.minutes(5), statistic="Sum"),
-            description=f"A scan of {location} failed. The stack was not checked; see the scanner's log.",
+            description=f"A scan of {location} failed. The stack was not checked; see the function's log.",
             topic=topic,
         )
         evaluation = compute_evaluation_periods(compute_scan_interval(scanner.watched))

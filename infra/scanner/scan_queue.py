@@ -84,7 +84,7 @@ class ScanQueue(Construct):
             metric=failures.metric_approximate_number_of_messages_visible(
                 period=cdk.Duration.minutes(5), statistic="Maximum"
             ),
-            description="Scans of changed resources failed repeatedly. Check the fleet scanner's log, then "
-            "redrive the dead-letter queue.",
+            description="Scans of changed resources failed repeatedly. Check the log of the fleet's Lambda "
+            "function, then redrive the dead-letter queue.",
             topic=shared.alarms,
         )

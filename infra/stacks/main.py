@@ -99,8 +99,12 @@ def create_deployment_resources(
     )
 
     for output, value, description in (
-        (REPORTS_OUTPUT, common.reports.bucket_name, "Bucket with the reports, snapshots and event log."),
-        (CONTROL_OUTPUT, common.control.bucket_name, "Bucket with the acceptances and the rule file."),
+        (
+            REPORTS_OUTPUT,
+            common.reports.bucket_name,
+            "Bucket with the reports, the snapshots and the record of findings.",
+        ),
+        (CONTROL_OUTPUT, common.control.bucket_name, "Bucket with the accepted values and the rule file."),
         (ALERTS_OUTPUT, common.alerts.topic_arn, "SNS topic for alerts about your stacks."),
         (URGENT_OUTPUT, urgent.topic.topic_arn, "SNS topic for pagers: critical findings and lost watch."),
         (CHAT_OUTPUT, chat.topic.topic_arn, "SNS topic to connect to Slack or Microsoft Teams."),

@@ -38,9 +38,9 @@ _KEYS: Final = TEMPLATE_PARAMETERS["secret_kms_key_arns"]
 _ACTIONS: Final = TEMPLATE_PARAMETERS["extra_read_actions"]
 _PARAMETERS: Final[dict[str, tuple[Any, str]]] = {
     _BUCKETS: (BucketName, "names of buckets with your Lambda code or API and state machine definitions"),
-    _SECRETS: (SecretArn, "ARNs of the secrets and SecureString parameters that scanners may read"),
+    _SECRETS: (SecretArn, "ARNs of the secrets and SecureString parameters that scans may read"),
     _KEYS: (KeyArn, "ARNs of the KMS keys that encrypt those secrets, or Lambda environments"),
-    _ACTIONS: (ReadAction, f"more Describe, List or Get actions that scanners may call, except {GET_SECRET}"),
+    _ACTIONS: (ReadAction, f"more Describe, List or Get actions that scans may call, except {GET_SECRET}"),
 }
 _MAX_LENGTHS: Final = {_BUCKETS: 800, _SECRETS: 2400, _KEYS: 800, _ACTIONS: 800}
 _DENY_WRITE_SESSIONS: Final = {

@@ -107,7 +107,7 @@ class TemplateStack(cdk.Stack):
         cdk.CfnParameter(
             self,
             REVERTS_PARAMETER,
-            description="Whether to create the approval gate and the revert role. Choose yes to revert "
+            description="Whether Driftwarden may revert edits after an approval. Choose yes to revert "
             f"CloudFormation stacks. Choose {_WITH_CDKD} to also revert cdkd stacks. Anyone who can write "
             "cdkd's state can then choose what a revert writes.",
             allowed_values=["yes", _WITH_CDKD, "no"],

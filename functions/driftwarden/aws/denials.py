@@ -58,7 +58,7 @@ def format_config_advice(name: str, values: Iterable[str]) -> str:
     The CLI names the setting too, because `--role-arn` may have given it a scanner's reader role.
     """
     listed = list(values)
-    fallback = f"if the caller is a scanner's role, that setting is `{name} = {json.dumps(listed)}`"
+    fallback = f"if the caller is a role of the deployment, that setting is `{name} = {json.dumps(listed)}`"
     return get_installation().advise_additions({name: listed}) or fallback
 
 
@@ -98,7 +98,7 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
         # A scanner's role is generated from the same actions, apart from those that read data.
         names = list(filter(is_data_action, actions))
     if not names:
-        return f"{_UNNAMED}. Check the resource's own policy, and whether you narrowed the scanner's role"
+        return f"{_UNNAMED}. Check the resource's own policy, and whether you narrowed the deployment's role"
 
     resource = find_denied_resource(message)
     if names == ["kms:Decrypt"]:
@@ -110,7 +110,7 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
     elif all(re.fullmatch(READ_ACTION_PATTERN, name) for name in names):
         advice = format_config_advice("extra_read_actions", names)
     elif get_installation() is not Installation.NONE:
-        advice = "a scanner gets only read actions, so check this resource with the CLI"
+        advice = "a deployment's scans get only read actions, so check this resource with the CLI"
     else:
         advice = ""
     return join_advice(f"Grant {', '.join(names)}", advice)

@@ -109,7 +109,7 @@ class ApprovalClient:
         missing = sorted(name for name in _OUTPUTS.values() if name not in outputs)
         if missing:
             raise ConfigurationError(
-                f"The deployment {deployment} has no approval gate ({', '.join(missing)} missing). To add "
+                f"The deployment {deployment} does not allow reverts ({', '.join(missing)} missing). To add "
                 f"it, {found.main.installation.advise_value('revert', 'true', 'yes')}."
             )
         return cls(

@@ -52,7 +52,7 @@ class Hold(StrEnum):
     UNCHECKED = "the last scan could not confirm the end"
     UNSAVED = "the end could not be stored"
     SAME_CAUSE = "the same cause was just sent; more of it waits for up to five minutes"
-    NEXT_RUN = "only a run sees all stacks with this cause"
+    NEXT_RUN = "only a scan of the whole fleet sees all stacks with this cause"
     TOO_MANY = "ten messages about this file were sent in the last hour"
 
 

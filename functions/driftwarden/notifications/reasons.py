@@ -18,7 +18,7 @@ _NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `
 _UNDELIVERED: Final = "publishing failed, or the topic has no confirmed subscriber"
 _GROUPINGS: Final = {
     "": "Alerted at {}.",
-    "inventory": "Alerted at {}, in the fleet's inventory.",
+    "inventory": "Alerted at {}, in the fleet's first list of findings.",
     IN_DIGEST: "Its last change needed no alert, and was queued for the digest at {}.",
     "account": "The alert about its account covers it, as of {}.",
 }
@@ -65,7 +65,7 @@ def explain_alerts(
 
 def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[str]:
     if finding.suppression:
-        yield f"Suppressed: {finding.end_reason}."
+        yield f"Hidden: {finding.end_reason}."
         return
     if not finding.assessment.is_drift or not (finding.is_open or finding.end_reason):
         yield _NOT_DRIFT
@@ -85,9 +85,9 @@ def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[
 def _explain_due(hold: Hold | None, situation: Situation, has_failed: bool) -> str:
     when = "the next scan"
     if situation.fleet:
-        when = f"the next run of fleet {situation.fleet}"
+        when = f"the next scan of fleet {situation.fleet}"
     if hold:
-        return f"The alert is held, because {hold}."
+        return f"The alert waits, because {hold}."
     if has_failed:
         return f"The alert was not delivered: {_UNDELIVERED}. It is retried by {when}."
     return f"The alert is due, and is sent by {when} at the latest."

@@ -222,7 +222,7 @@ def find_refusal(finding: Finding, value_hash: str) -> str:
         return "its resource was deleted. Remove the resource from the template"
     if finding.is_masked and not value_hash:
         return (
-            "the value in AWS may be a secret, which can be accepted only after a scanner has reported it; "
+            "the value in AWS may be a secret, which can be accepted only once `status` lists it; "
             "put a reference into the template and deploy, or add an ignore rule"
         )
     if finding.is_masked and finding.evidence and finding.evidence.has_new_hash:

@@ -70,7 +70,7 @@ def _build_verdict(report: StackReport) -> tuple[str, Style]:
 
     verdict = "no drift detected"
     if report.findings:
-        verdict = f"no drift apart from {format_length(report.findings, 'suppressed finding')}"
+        verdict = f"no drift apart from {format_length(report.findings, 'hidden finding')}"
     is_tolerated = any(item.suppression and item.suppression.is_exception for item in report.findings)
     if is_tolerated or any(map(_has_gap, report.resources)):
         return verdict, "warn"

@@ -135,7 +135,7 @@ def format_mismatches(report: StackReport) -> Iterator[StyledLine]:
 def _format_suppressed(report: StackReport) -> Iterator[StyledLine]:
     shown, summaries = summarize_children(sort_suppressed(report.findings))
     yield from (StyledLine(f"  . {format_suppressed(finding)}", "dim") for finding in shown)
-    yield from (StyledLine(f"  . {text} are suppressed; --json lists all", "dim") for text in summaries)
+    yield from (StyledLine(f"  . {text} are hidden; --json lists all", "dim") for text in summaries)
 
 
 def format_masked(report: StackReport) -> Iterator[StyledLine]:
@@ -194,7 +194,8 @@ def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
             if gap.acknowledged_by or not gap.fixable:
                 continue
             yield StyledLine(
-                "        to ignore this gap and every edit of the value, add to the rule file:", "dim"
+                "        to ignore this warning and every edit of the value, add to the rule file:",
+                "dim",
             )
             for line in _format_rule(resource, gap):
                 yield StyledLine(f"          {line}", "dim", may_wrap=False)

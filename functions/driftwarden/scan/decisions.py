@@ -121,7 +121,7 @@ def _explain_difference(difference: Difference) -> PathDecision:
         return PathDecision(difference.path, Verdict.EXPLAINED, rule)
 
     if difference.source is Source.SNAPSHOT:
-        rule = "It changed since the scanner's snapshot"
+        rule = "It changed since the snapshot"
     else:
         rule = _RULES_BY_KIND.get(difference.kind, "No rule treats these values as equivalent")
     if note := describe_ownership(difference):

@@ -253,4 +253,4 @@ def find_control_bucket(clients: Clients, name: str) -> StateBucket:
     bucket = StateBucket(clients, name)
     if bucket.locate():
         return bucket
-    raise StateBucketNotFound(f"The control bucket {format_untrusted(name)} does not exist. Check its name.")
+    raise StateBucketNotFound(f"The bucket {format_untrusted(name)} does not exist. Check its name.")

@@ -224,11 +224,11 @@ def _check_version(version: Any, min_reader_version: Any, subject: str) -> None:
         return
     if type(version) is int and abs(version) < _MAX_PLAUSIBLE_VERSION:
         raise StateUnreadable(
-            f"{subject} has version {version}, but this scanner is too old for it: it reads versions 1 to "
-            f"{NEWEST_VERSION}. Install a newer scanner."
+            f"{subject} has version {version}, but Driftwarden is too old for it: it reads versions "
+            f"1 to {NEWEST_VERSION}. Upgrade Driftwarden."
         )
     raise StateUnreadable(
-        f"{subject} has an invalid version field; this scanner reads versions 1 to {NEWEST_VERSION}. "
+        f"{subject} has an invalid version field; Driftwarden reads versions 1 to {NEWEST_VERSION}. "
         f"{_REPAIR_HINT}"
     )
 

@@ -158,7 +158,7 @@ def test_upgrade_has_one_notice_and_alerts_open_findings_again(
     for consequence in (
         "an edit that only the snapshot showed is no longer reported",
         "A masked value must be accepted again",
-        "an ended acceptance can apply again",
+        "a value that was accepted earlier can count as accepted again",
         "Close open incidents by hand",
     ):
         assert consequence in notice["message"]
@@ -230,5 +230,5 @@ def test_drift_warns_that_it_cannot_use_a_history_that_is_too_old(stack: Watched
         update(stack, key, schemaVersion=1)
     output = " ".join(drift(stack, "--strict", "--reports-bucket", "reports").output.split())
     assert f"{SNAPSHOT} is outdated" in output
-    assert "history of stack Shop (us-east-1) is outdated" in output
+    assert "findings of stack Shop (us-east-1) is outdated" in output
     assert "Its open findings are not checked" in output

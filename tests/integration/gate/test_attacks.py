@@ -123,7 +123,9 @@ class TestDirectExecutorInvocation:
         gate.decide(plan)
         (recorded,) = gate.list_documents("decisions")
         forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "removals": ["Orders"]})
-        with pytest.raises(UnverifiedInvocationError, match="does not match the one that the run received"):
+        with pytest.raises(
+            UnverifiedInvocationError, match="does not match the one that the execution received"
+        ):
             gate.execute(plan)
         assert is_unmodified(gate)
         assert receive_notification_kinds(gate) == ["callRefused"]
@@ -392,12 +394,14 @@ class TestAuditIntegrity:
         gate.execute(plan)
         (recorded,) = gate.list_documents("decisions")
         forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "decidedBy": "the boss"})
-        with pytest.raises(UnverifiedInvocationError, match="does not match the one that the run received"):
+        with pytest.raises(
+            UnverifiedInvocationError, match="does not match the one that the execution received"
+        ):
             gate.verify(plan)
         assert gate.notify(plan)["ending"] == "failed"
         (outcome,) = gate.list_documents("outcomes")
         assert outcome["decision"] is None
-        assert "was not received by the run" in outcome["error"]
+        assert "was not received by the execution" in outcome["error"]
 
     def test_undelivered_decision_is_omitted_from_outcome(
         self, gate: GateHarness, plan: dict[str, Any]

@@ -143,7 +143,7 @@ def test_alert_names_the_stack_and_the_cause_if_the_history_is_unreadable(
     monkeypatch.setattr("driftwarden.notifications.alert.loader.AlertLoader._index_history", lambda *_: None)
     fleet.edit(*stacks, Policy=PUBLIC)
     (alert,) = fleet.run()
-    for text in ("CRITICAL", "Shop0", "SQS::Queue QueuePolicy", "history could not be read"):
+    for text in ("CRITICAL", "Shop0", "SQS::Queue QueuePolicy", "record of findings could not be read"):
         assert text in alert["text"]
 
 

@@ -94,7 +94,7 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
         ({"Queue": 6}, {}, f"{medium}changed again: VisibilityTimeout changed from 30..."),
         ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: resolved: VisibilityTimeout (Queue)"),
         ({}, {"fault": "GetQueueAttributes"}, "HIGH [incomplete] Shop us-east-1: Queue not compared"),
-        ({}, {}, "INFO [ended] Shop us-east-1: no gap needs action"),
+        ({}, {}, "INFO [ended] Shop us-east-1: no uncompared value needs action"),
     ):
         stack.live |= edit
         alert, sent, email = scan(stack, **event)
@@ -163,7 +163,7 @@ def test_printed_acceptance_keeps_the_stack_from_looking_clean(stack: WatchedSta
     stack.live["Queue"] = 30
     alert, _, email = scan(stack)
     assert (alert["kind"], alert["scan"]["suppressed"]) == ("resolved", {"critical": 1})
-    assert ("Suppressed: 1 critical." in email, "No action" in email) == (True, False)
+    assert ("Not counted as drift: 1 critical." in email, "No action" in email) == (True, False)
     for options in ((), *(("--format", name) for name in ("markdown", "junit", "sarif"))):
         output = invoke_cli_without_capsys("drift", "Shop", *stack.options, *options).out
         assert re.search(rf"accepted by {CALLER} .*critical", output), options

@@ -16,7 +16,7 @@ __all__ = ["fleet", "new_fleet"]
 def test_status_names_the_region_until_a_run_reads_it(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None:
     call, warning = (
         fleet.account.call,
-        f"us-east-1 logs for account {ACCOUNT}. Event history has more than 200",
+        f"us-east-1 logs for account {ACCOUNT}. CloudTrail has more than 200",
     )
 
     def add_page(operation: str, request: dict[str, Any]) -> dict[str, Any]:

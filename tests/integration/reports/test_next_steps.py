@@ -82,7 +82,7 @@ def test_replaced_code_can_be_explained_and_accepted_but_not_reverted(
     assert ("were not checked" in blind.out, "No action" in blind.out) == (True, False)
     invoke(*find_command(text, "accept"), "--yes")
     assert get_changes(shop.scan()) == {}
-    assert "are suppressed" in run("explain", "Shop", "Worker").out
+    assert "above are hidden" in run("explain", "Shop", "Worker").out
 
 
 def test_commands_name_the_deployment_and_offer_only_an_existing_gate(

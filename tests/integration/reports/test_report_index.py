@@ -119,4 +119,4 @@ def test_corrupt_results_do_not_hide_a_stack(harness: ScannerHarness) -> None:
     result = invoke_cli_without_capsys(
         "history", "Shop", "--json", "--state-bucket", BUCKET, "--reports-bucket", "reports"
     )
-    assert "history of Shop is corrupt" in result.err
+    assert "findings of Shop is corrupt" in result.err

@@ -223,7 +223,7 @@ class TestResourceIndex:
         shop.scan()
         assert INDEX_KEY not in shop.harness.stored()
         shop.edit("Orders")
-        assert "change events are disabled" in shop.scan("Orders")["skipped"]
+        assert "scans after each edit are disabled" in shop.scan("Orders")["skipped"]
 
     def test_write_failure_does_not_fail_scan(
         self, shop: PartialScanStack, deny_writes: Callable[..., None]

@@ -349,4 +349,6 @@ def test_fleet_stack_is_expected_daily_and_unreadable_history_is_named(run: CliR
     store_scan(ref=member.stack_id.ref, hours_ago=20)
     checks = {check["check"]: check for check in run("doctor", "--json").reports["checks"]}
     assert checks["last scans of fleet all"]["status"] == "ok"
-    assert ("lookup failed" in json.dumps(checks.get("event history of fleet all"))) is bool(problem)
+    assert ("lookup failed" in json.dumps(checks.get("CloudTrail event history of fleet all"))) is bool(
+        problem
+    )

@@ -129,7 +129,7 @@ def test_failure_without_cause_reports_status(make_client: Callable[[FakeService
 @pytest.mark.parametrize(
     ("outputs", "message"),
     [
-        ({}, "has no approval gate"),
+        ({}, "does not allow reverts"),
         ({"ReportsBucket": "r"}, "RevertStateMachineArn"),
     ],
 )

@@ -310,7 +310,7 @@ def test_introduction(
     [
         (NEW, [OPEN], CLEAN, []),
         (NEW, [OPEN, make_other(LOW)], CLEAN, ["Also open: 1 low."]),
-        (NEW, [OPEN, make_other(LOW, state=FindingState.ACCEPTED)], CLEAN, ["Suppressed: 1 low."]),
+        (NEW, [OPEN, make_other(LOW, state=FindingState.ACCEPTED)], CLEAN, ["Not counted as drift: 1 low."]),
         (NEW, [OPEN], make_scan(make_unread_queue()), ["Not compared: 1."]),
         (NEW, [OPEN], make_scan(make_queue(), **DEPLOYING), ["A deploy was running."]),
         (NEW, [OPEN], make_scan(make_queue(), **ONLY_QUEUE, warnings=["Slow."]), []),

@@ -36,7 +36,7 @@ SENT_END: Final = make_sent(None, 2, at=NOW)
 ALERTED: Final = f"Alerted at {EARLIER}."
 WEEKLY: Final = "The digest lists it weekly."
 DUE: Final = "The alert is due, and is sent by the next scan at the latest."
-HELD: Final = f"The alert is held, because {Hold.DEPLOY}."
+HELD: Final = f"The alert waits, because {Hold.DEPLOY}."
 ENDED: Final = f"Ended at {EARLIER}: the live value matches the expected value again."
 NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
 
@@ -62,7 +62,7 @@ REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
     "inventory": (
         OPEN,
         make_sent(grouping="inventory"),
-        f"Alerted at {EARLIER}, in the fleet's inventory. {WEEKLY}",
+        f"Alerted at {EARLIER}, in the fleet's first list of findings. {WEEKLY}",
     ),
     "during a deploy": (make_finding(pending_since=NOW), None, HELD),
     "changed during a deploy": (make_finding(HIGH, pending_since=NOW), SENT, f"{ALERTED} {HELD}"),
@@ -74,7 +74,7 @@ REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
     "accepted": (
         make_finding(HIGH, state=FindingState.ACCEPTED, suppression=ACCEPTANCE),
         SENT_END,
-        "Suppressed: accepted by alice.",
+        "Hidden: accepted by alice.",
     ),
     "only listed": (make_finding(is_drift=False), None, NOT_DRIFT),
     "hidden by a setting": (make_finding(state=FindingState.IGNORED), None, NOT_DRIFT),
@@ -105,7 +105,7 @@ def test_reason(finding: TrackedFinding, alert: SentAlert | None, expected: str)
     assert explain(make_history(finding, alert=alert)) == expected
 
 
-@pytest.mark.parametrize(("fleet", "retry"), [("", "scan"), ("shops", "run of fleet shops")])
+@pytest.mark.parametrize(("fleet", "retry"), [("", "scan"), ("shops", "scan of fleet shops")])
 def test_failed_delivery_names_its_retry(fleet: str, retry: str) -> None:
     reason = explain(make_history(OPEN), replace(LISTED, fleet=fleet), has_failed=True)
     assert reason.startswith("The alert was not delivered: ")

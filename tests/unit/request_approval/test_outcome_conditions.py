@@ -69,7 +69,13 @@ def test_only_verified_reverts_close_findings(
     "run, status, digest, has_decision, expected",
     {
         "executed": (RUN, EXECUTED, "digest", True, ("by results", "")),
-        "forged decision": (RUN, EXECUTED, "other", True, (RunStatus.FAILED, "not received by the run")),
+        "forged decision": (
+            RUN,
+            EXECUTED,
+            "other",
+            True,
+            (RunStatus.FAILED, "not received by the execution"),
+        ),
         "no decision": (RUN, EXECUTED, None, False, (RunStatus.FAILED, "Failure: why")),
         "no plan": (RUN | {"planId": None}, EXECUTED, "digest", True, (RunStatus.FAILED, "Failure: why")),
         "no run": (RUN | {"number": None}, EXECUTED, "digest", True, (RunStatus.FAILED, "Failure: why")),

@@ -67,7 +67,7 @@ def test_unsupported_version_is_rejected(version: int) -> None:
     with pytest.raises(StateUnreadable) as caught:
         parse({"version": version, "resources": {}})
     assert f"version {version}," in str(caught.value)
-    assert "scanner is too old" in str(caught.value)
+    assert "Driftwarden is too old" in str(caught.value)
 
 
 @pytest.mark.parametrize(

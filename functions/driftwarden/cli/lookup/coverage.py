@@ -60,10 +60,14 @@ class SearchCoverage:
         if self.failures:
             message = " ".join(self.failures.values())
             if not self.skip_reasons:
-                message += f" {purpose} needs every source to be readable. {advice}"
+                message += (
+                    f" {purpose} needs both CloudFormation's and cdkd's stacks to be readable. {advice}"
+                )
             raise StateError(message)
         if len({ref.source for ref in refs}) > 1:
-            raise UsageError(f"{purpose} applies to one source, but both have selected stacks. {advice}")
+            raise UsageError(
+                f"{purpose} applies to either CloudFormation or cdkd, but both have selected stacks. {advice}"
+            )
         if refs:
             return refs[0].source
         return next(kind for kind in SourceKind if kind not in self.skip_reasons)

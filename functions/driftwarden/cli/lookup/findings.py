@@ -97,7 +97,7 @@ def load_stored_finding(
     """Return what `bucket` has of a stack, and of the finding if `name` is an id. Raises PublishError."""
     stored = load_supported_history(bucket, stack)
     if stored.error:
-        session.out.warn(f"the finding history {stored.error}. It is shown as empty.")
+        session.out.warn(f"the record of earlier findings {stored.error}. It is shown as empty.")
     history = stored.record
     tracked = _find_tracked(history, name)
 

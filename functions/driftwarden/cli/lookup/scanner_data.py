@@ -50,7 +50,7 @@ def find_reports_bucket(session: CommandSession) -> ReportBucket | None:
             return found.reports
         session.out.print_note(f"No deployment was found, so there are no snapshots. {NOT_CHECKED}")
     except ConfigurationError as error:
-        session.out.warn(f"no snapshots or history found. {NOT_CHECKED}", *error.lines)
+        session.out.warn(f"no snapshots or earlier findings found. {NOT_CHECKED}", *error.lines)
     return None
 
 
@@ -118,7 +118,7 @@ def add_authors(session: CommandSession, settings: ScanSettings, bucket: ReportB
             if bucket:
                 history = load_history(bucket, StackId.from_ref(state.ref, session.clients.account_id)).record
         except PublishError as error:
-            session.out.warn(f"the authors that a scanner confirmed are unknown. {error}")
+            session.out.warn(f"the authors that the deployment recorded are unknown. {error}")
         return AuthorFinder(
             state=state, events=open_events(), history=history, redact=session.redactor.sanitize_text
         )

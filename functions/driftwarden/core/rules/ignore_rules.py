@@ -102,7 +102,7 @@ class SeverityRule(FileRule):
     rule: str = ""
 
     def __str__(self) -> str:
-        return f"severity override {self.number} (line {self.line}: {self.reason})"
+        return f"[[severity]] entry {self.number} (line {self.line}: {self.reason})"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -23,7 +23,7 @@ from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.findings.tracking.revisions import add_end, add_value
 
 MAX_EDITS: Final = 10
-_LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="the scanner does not look up authors")
+_LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="this scan does not look up authors")
 
 
 class AuthorSource(Protocol):

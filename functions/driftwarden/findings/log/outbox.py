@@ -183,7 +183,7 @@ def _describe_end(history: FindingHistory, finding: TrackedFinding) -> str:
     if history.destroyed_at:
         return "the stack was destroyed"
     if finding.suppression and finding.suppression.is_exception:
-        return "the suppressed difference is gone"
+        return "the accepted or ignored difference is gone"
     return finding.end_reason
 
 

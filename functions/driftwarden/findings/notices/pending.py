@@ -171,4 +171,4 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
         return format_suppression(suppression)
     if finding.severity.level is level:
         return ""
-    return f"lowered to {finding.severity.level} by a severity override"
+    return f"lowered to {finding.severity.level} by a [[severity]] entry"

@@ -140,7 +140,7 @@ def load_supported_history(bucket: ReportBucket, stack: StackId) -> StoredRecord
     stored = load_history(bucket, stack)
     if stored.error and stored.error.condition == "outdated":
         raise PublishError(
-            f"The finding history of {stack.name} {stored.error}. Upgrade the deployment, and run "
-            f"`driftwarden scan {stack.name}`. The scan keeps a copy, and starts a new history."
+            f"The record of earlier findings of {stack.name} {stored.error}. Upgrade the deployment, and run "
+            f"`driftwarden scan {stack.name}`. The scan keeps a copy, and starts a new record."
         )
     return stored

@@ -50,5 +50,7 @@ def invoke_scanner(deployment: Deployment, scanner: StackScanner) -> dict[str, A
         )
         body: dict[str, Any] = json.loads(response["Payload"].read())
     if response.get("FunctionError"):
-        raise DriftwardenError(f"The scan failed: {body.get('errorMessage', 'see the log of the scanner')}")
+        raise DriftwardenError(
+            f"The scan failed: {body.get('errorMessage', 'see the log of its Lambda function')}"
+        )
     return body

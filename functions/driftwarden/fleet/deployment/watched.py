@@ -113,7 +113,7 @@ class WatchedStacks:
                 yield f"Fleet {name} {reason}."
             else:
                 yield from _explain_missing(inventory, query)
-                yield f"If the stack is new, the next run discovers it. {scan} starts one now."
+                yield f"If the stack is new, the next scan of its fleet discovers it. {scan} starts one now."
 
 
 def _find_mismatch(inventory: StackInventory, query: StackQuery) -> str:

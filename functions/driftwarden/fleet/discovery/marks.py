@@ -128,7 +128,7 @@ class _WriteCollector:
         for source in list_written_sources(record):
             self.windows.setdefault(source, set()).add((at, shift_timestamp(at)))
         if not record.get("eventSource") or len(self.windows) > _MAX_SERVICES:
-            raise EventHistoryError("Event history has writes to unknown services")
+            raise EventHistoryError("CloudTrail has writes to unknown services")
         if event_id and at >= self._next_window_start:
             self.event_ids.append(key)
 

@@ -115,7 +115,9 @@ class StoredResults:
         except PublishError as error:
             return build_unscanned_row(stack, str(error))
         if not history.updated_at:
-            return build_unscanned_row(stack, "The stack's report and finding history are unreadable.")
+            return build_unscanned_row(
+                stack, "The stack's report and its record of earlier findings are unreadable."
+            )
         return build_row(history).model_copy(update={"etags": self._get_etags(stack)})
 
     def load_history(self, stack: StackId) -> FindingHistory:

@@ -79,16 +79,16 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
         return f"a revert never changes or passes the administrative role {redact(role)}; {RESTORE_BY_HAND}"
     if patterns := sorted(action for action in required.actions if WILDCARD in action):
         return (
-            f"this change needs {', '.join(patterns)}, which no setting can allow the revert role; "
+            f"this change needs {', '.join(patterns)}, which no setting can allow the deployment; "
             "use `driftwarden drift --revert`"
         )
     if fix := advise_settings(required):
-        return f"the revert role is not allowed to make this change; {fix}"
+        return f"the deployment is not allowed to make this change; {fix}"
 
     for name, access in list_possible_access(update).items():
         if fix := advise_settings(access):
             update.warnings.append(
-                f"{name}: the revert role may not be allowed to set it; if it is denied, {fix}"
+                f"{name}: the deployment may not be allowed to set it; if it is denied, {fix}"
             )
     return ""
 

@@ -118,7 +118,7 @@ def _render_item(item: dict[str, Any], *, compact: bool) -> Iterator[str]:
     if "reopensAccess" in item:
         yield f"      REOPENS ACCESS: {item['reopensAccess']}"
     if "editedBy" in item:
-        yield f"      According to the scanner, edited by {item['editedBy']}"
+        yield f"      According to the last scan, edited by {item['editedBy']}"
     if notes := [item[name] for name in ("details", "dependents") if name in item]:
         yield f"      {'; '.join(notes)}"
 

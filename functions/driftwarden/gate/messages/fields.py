@@ -71,7 +71,7 @@ def _build_item(item: PlanItem, finding_id: str, editors: Mapping[str, str]) -> 
     fields = {"id": finding_id}
     if item.severity:
         fields["severity"] = item.severity.value
-    # `reason` normally says why the drift matters. If the value to write comes from the scanner's snapshot,
+    # `reason` normally says why the drift matters. If the value to write comes from the snapshot,
     # and writing it is rated worse than the drift, `reason` describes that danger. The plan's warnings
     # already have that text, so it is not shown as the drift.
     reason_describes_drift = not item.reason.startswith(SNAPSHOT_LABEL)

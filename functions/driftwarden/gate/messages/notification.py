@@ -81,7 +81,9 @@ def build_rejected_invocation_notification(reason: str, *, function: str) -> Ale
         "reason": shorten(reason, 2 * MAX_TEXT_LENGTH),
     }
     return _build_notification(
-        payload, render_rejected_invocation_text, "ERROR [revert] The approval gate rejected an invocation"
+        payload,
+        render_rejected_invocation_text,
+        "ERROR [revert] A function for reverts rejected an invocation",
     )
 
 

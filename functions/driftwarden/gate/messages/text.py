@@ -26,13 +26,13 @@ def render_rejected_invocation_text(payload: dict[str, Any]) -> str:
     """Render a rejected-invocation notification's JSON payload as plain text."""
     return "\n".join(
         (
-            f"The approval gate function {payload['function'] or '(unnamed)'} rejected input that "
+            f"The function {payload['function'] or '(unnamed)'} rejected input that "
             "could not be verified against Step Functions.",
             "",
             payload["reason"],
             "",
             "NEXT STEP",
-            "  - Find out in CloudTrail who invoked the function, or who wrote to the reports bucket.",
+            "  - Find out in CloudTrail who invoked the function, or who wrote to the bucket with the plans.",
         )
     )
 

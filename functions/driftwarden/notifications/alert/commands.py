@@ -155,7 +155,9 @@ def _list_failure_steps(report: ScanReport, commands: StackCommands) -> list[Nex
         if advice:
             steps.append(NextStep(f"If the stack is gone for good, {advice}"))
     if not report.destroyed:
-        steps.append(NextStep(f"The scanner's log has the details under {report.scan_id}"))
+        steps.append(
+            NextStep(f"The log of the scan's Lambda function has the details under {report.scan_id}")
+        )
         steps.append(NextStep("Scan again", commands.format_stack_command("scan")))
     return steps
 

@@ -31,7 +31,7 @@ from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.causes import Update
 from driftwarden.reports.document import Notice
 
-_NO_HISTORY: Final = "The details are missing, because the stack's finding history could not be read."
+_NO_HISTORY: Final = "The details are missing, because the stack's record of findings could not be read."
 
 
 @dataclass(kw_only=True)

@@ -72,7 +72,7 @@ def _count_other_findings(scan: StackScan) -> str:
     if scan.other_drift:
         sentences.append(f"Also open: {format_levels(finding.level for finding in scan.other_drift)}.")
     if suppressed := scan.history.suppressed:
-        sentences.append(f"Suppressed: {format_levels(finding.level for finding in suppressed)}.")
+        sentences.append(f"Not counted as drift: {format_levels(finding.level for finding in suppressed)}.")
     if scan.report.uncompared and not scan.incomplete_resources:
         sentences.append(f"Not compared: {len(scan.report.uncompared)}.")
     return " ".join(sentences)

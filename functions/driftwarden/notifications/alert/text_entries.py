@@ -27,7 +27,7 @@ _VALUE_LENGTH: Final = 48
 _TEXT_LENGTH: Final = 300
 """Reasons and errors often end with the fix, so they may wrap."""
 _UPDATE_LABELS: Final[dict[str | None, str]] = {
-    "expired": ", its acceptance or ignore rule expired or ended",
+    "expired": ", it is no longer accepted or ignored",
     "changed": ", changed again",
     "raised": ", raised",
     "reminder": ", still open",

@@ -240,7 +240,7 @@ class _ConfirmationRecorder:
     def _save(self, reverts: list[UnconfirmedRevert]) -> str:
         """Store the reverts. Return why that failed, or ""."""
         if not self._control.has_bucket:
-            return "no control bucket was found"
+            return "no deployment was found"
         try:
             with self._lock:
                 self._control.add_unconfirmed(self._ref, reverts)

@@ -28,7 +28,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import resolve_baseline
 from driftwarden.secrets.by_path.aliases import get_aliases
 
-SNAPSHOT_LABEL: Final = "the expected value comes from the scanner's snapshot, not from the template"
+SNAPSHOT_LABEL: Final = "the expected value comes from the snapshot, not from the template"
 
 
 def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool:
@@ -59,7 +59,7 @@ def describe_earlier_value(result: ResourceScanResult, difference: Difference) -
     earlier = "absent"
     if finding.expected is not ABSENT:
         earlier = format_excerpt(finding.expected)
-    return f"the scanner's snapshot says that {format_path(finding.path)} was {earlier}"
+    return f"the snapshot says that {format_path(finding.path)} was {earlier}"
 
 
 def find_snapshot_refusal(

@@ -13,7 +13,8 @@ from driftwarden.reports.storage.s3 import ReportBucket
 
 _CONSEQUENCES: Final = (
     "Open findings alert again, but an edit that only the snapshot showed is no longer reported. A masked "
-    "value must be accepted again, and an ended acceptance can apply again. Close open incidents by hand."
+    "value must be accepted again, and a value that was accepted earlier can count as accepted again. "
+    "Close open incidents by hand."
 )
 
 

@@ -41,7 +41,7 @@ Record = Mapping[str, Any]
 
 
 class EventHistoryError(Exception):
-    """Event history could not be read. The message says why."""
+    """CloudTrail could not be read. The message says why."""
 
 
 class _BudgetExceededError(EventHistoryError):
@@ -113,7 +113,7 @@ class EventHistory:
             if not response.get("NextToken"):
                 return
             request["NextToken"] = response["NextToken"]
-        raise _BudgetExceededError(f"Event history has more than {max_pages} pages of writes")
+        raise _BudgetExceededError(f"CloudTrail has more than {max_pages} pages of writes")
 
     def list_writes(
         self,
@@ -192,7 +192,7 @@ class EventHistory:
         if self.error:
             raise self.error
         if time.monotonic() >= self._deadline:
-            raise _BudgetExceededError("Event history could not be read in time")
+            raise _BudgetExceededError("CloudTrail could not be read in time")
         time.sleep(max(0.0, self._next_request - time.monotonic()))
         self._next_request = time.monotonic() + REQUEST_INTERVAL_SECONDS
         self._pages += 1

@@ -72,7 +72,7 @@ class RegionMarks(LenientModel):
         """A sentence about `problem`, or "" if there is none."""
         if not self.problem:
             return ""
-        effect = f"Each run scans all resources that {self.region} logs for account {self.account}"
+        effect = f"The fleet always scans all resources that {self.region} logs for account {self.account}"
         return f"{effect}. {self.problem}."
 
     def list_idle_windows(self, source: str, *, skips_latest: bool) -> list[Window]:

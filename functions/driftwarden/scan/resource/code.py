@@ -41,7 +41,7 @@ from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
 CODE_HASH: Final = "CodeSha256"
 _SKIPPED_REASON: Final = (
-    "CloudFormation adds a file of this name, so only a scanner notices later changes to it"
+    "CloudFormation adds a file of this name, so only a deployment notices later changes to it"
 )
 _RULE: Final = "The deployed package is compared with the template's code, as CodeSha256."
 _MAX_SKIPPED: Final = 10

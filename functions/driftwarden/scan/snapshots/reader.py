@@ -85,7 +85,8 @@ class SnapshotReader:
         stored = load_history(self.bucket, stack)
         if stored.error:
             self.warn(
-                f"the finding history of stack {name} {stored.error}. Its open findings are not checked."
+                f"the record of earlier findings of stack {name} {stored.error}. "
+                "Its open findings are not checked."
             )
         history = stored.record
         known = history.list_live_findings()

@@ -207,7 +207,7 @@ class TestFleetStack:
         assert "Nothing was found" in explain("Shop1")
         shops.edit("Shop1", VisibilityTimeout=5)
         invoke("scan", "Shop1")
-        assert "is sent by the next run of fleet all at the latest." in explain("Shop1")
+        assert "is sent by the next scan of fleet all at the latest." in explain("Shop1")
         shops.edit("Shop1", VisibilityTimeout=30, Policy=PUBLIC)
         shops.run()
         text = explain("Shop1")
@@ -221,7 +221,7 @@ class TestFleetStack:
     def test_burst_is_held_and_then_grouped(self, shops: Shops) -> None:
         shops.subscribe(*STACKS)
         held = [stack for stack in STACKS if not shops.send_event(stack, "Logs")]
-        assert "held, because the same cause was just sent" in explain(held[0])
+        assert "waits, because the same cause was just sent" in explain(held[0])
         shops.run()
         assert "with other findings" in explain(held[0])
 
@@ -246,13 +246,13 @@ class TestFleetStack:
         shops.account.empty_topics.add("alerts")
         shops.edit("Shop1", VisibilityTimeout=5)
         shops.run()
-        assert "no confirmed subscriber. It is retried by the next run" in explain("Shop1")
+        assert "no confirmed subscriber. It is retried by the next scan" in explain("Shop1")
 
     def test_rule_and_exclusion_are_given_with_their_reasons(self, shops: Shops) -> None:
         shops.account.objects["ignore.toml"] = RULE + b'[[exclude]]\nstack = "Shop2"\nreason = "a sandbox"\n'
         shops.subscribe("Shop1")
         shops.run()
-        assert "Suppressed: ignored" in explain("Shop1")
+        assert "Hidden: ignored" in explain("Shop1")
         assert "is not watched.\nFleet all excludes Shop2: a sandbox." in explain("Shop2")
         assert "a sandbox" in invoke("scan", "Shop2").err
 
@@ -313,14 +313,14 @@ class TestListedStack:
         stack.accept("Ssh", "--reason", f"vendor {key} \x1b[2J")
         stack.scan()
         text = explain("Shop")
-        assert ("Suppressed: accepted" in text, "\x1b" in text, key in text) == (True, False, False)
+        assert ("Hidden: accepted" in text, "\x1b" in text, key in text) == (True, False, False)
 
     def test_failed_scan_is_not_called_clean_or_full(self, stack: WatchedStack) -> None:
         stack.deny_state()
         stack.scan()
         text = explain("Shop")
         assert ("The last scan failed at " in text, "Nothing was found" in text) == (True, False)
-        assert "Last full scan" not in text
+        assert "Last complete scan" not in text
 
     def test_unreadable_history_is_an_error(self, stack: WatchedStack) -> None:
         stack.denied.add(HISTORY)

@@ -76,8 +76,8 @@ def test_suppressed_finding_is_counted_and_listed_on_request(stack: WatchedStack
     stack.live["Ssh"] = 1
     stack.accept("Ssh", "--reason", "vendor; =1+1")
     stack.scan()
-    assert "1 suppressed finding(s)" in run_status()
-    assert "1 suppressed finding(s)" in invoke_cli_without_capsys("status", "--format", "csv").err
+    assert "1 finding(s) are accepted" in run_status()
+    assert "1 finding(s) are accepted" in invoke_cli_without_capsys("status", "--format", "csv").err
     assert (list_rows(), list_rows("--all")) == ([], ["accepted"])
     assert "vendor;' =1+1" in list_rows("--all", column="detail")[0]
     assert "vendor; =1+1" in run_status("--format", "html")

@@ -112,7 +112,7 @@ def test_lookup(finding: TrackedFinding, reported: Any, scan: Any, has_author: b
     "reported, source, doubt",
     {
         "no rule": (report(), None, None),
-        "rule": (TRUSTED, None, "the scanner does not look up authors"),
+        "rule": (TRUSTED, None, "this scan does not look up authors"),
         "lookup": (TRUSTED, create_source(), ""),
     },
 )

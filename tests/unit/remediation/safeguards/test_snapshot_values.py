@@ -162,7 +162,7 @@ def test_anything_else_is_advice(
     assert "restore it by hand" in (
         reason := expect_refusal(plan_claim(kind, live, path, earlier, template)).reason
     )
-    assert "scanner's snapshot" in reason
+    assert "the snapshot" in reason
 
 
 def test_no_echo_value_is_not_removed() -> None:

@@ -40,7 +40,7 @@ def plan(
 def get_advice(planned: ResourcePlan) -> str:
     step, refusals = planned
     texts = [*(refusal.reason for refusal in refusals), *(step.step.warnings if step else ())]
-    return " ".join(text for text in texts if "revert role" in text or not step)
+    return " ".join(text for text in texts if "the deployment " in text or not step)
 
 
 def test_writer_gets_a_response_without_sending_or_waiting(requests: tuple[Requests, Any]) -> None:

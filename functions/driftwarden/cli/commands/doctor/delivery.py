@@ -75,7 +75,7 @@ def _send_test_message(deployment: Deployment, topic: str, name: str) -> Iterato
             raise
         fix = (
             f"Use credentials that allow sns:Publish on {topic}, and kms:GenerateDataKey and kms:Decrypt on "
-            "its key. The viewer and responder policies do not allow you to publish."
+            "its key. Driftwarden's IAM policies for people do not allow you to publish."
         )
         yield Check("fail", name, f"Denied ({format_aws_error(error.__cause__ or error)}).", fix)
     else:

@@ -94,7 +94,7 @@ def _check_deployment(clients: Clients, name: str, *, send_test: bool) -> Iterat
         yield Check("fail", "deployment", statuses, f"Check its events, then {installation.deploy_advice}.")
     elif not scanners and not fleets:
         fix = installation.advise("add a stack or a fleet") or installation.deploy_advice
-        yield Check("fail", "deployment", f"{name} has no scanners.", f"To add one, {fix}.")
+        yield Check("fail", "deployment", f"{name} has no listed stack and no fleet.", f"To add one, {fix}.")
     else:
         counts = {"listed stack": len(scanners), "fleet": len(fleets)}
         watched = " and ".join(format_count(count, noun) for noun, count in counts.items() if count)

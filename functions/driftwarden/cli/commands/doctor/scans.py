@@ -49,7 +49,7 @@ def check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Chec
 
     for marks in inventory.marks:
         if marks.problem:
-            yield Check("warn", f"event history of {name}", marks.warning, _EVENT_HISTORY_FIX)
+            yield Check("warn", f"CloudTrail event history of {name}", marks.warning, _EVENT_HISTORY_FIX)
 
     # A fleet that runs often scans an unchanged stack only once a day.
     minutes = max(fleet.interval_minutes, FULL_SCAN_INTERVAL // timedelta(minutes=1))

@@ -54,7 +54,7 @@ def _run(options: DriftOptions, write: ReportWriter | None = None) -> int:
             raise
         raise StateError(
             f"{error} A revert with your own permissions needs read and write access to the stack's "
-            "resources, which the viewer and responder policies do not grant."
+            "resources, which Driftwarden's IAM policies for people do not grant."
         ) from error
 
 
@@ -127,7 +127,9 @@ def _warn_about_duplicates(session: CommandSession, refs: Sequence[StackRef]) ->
     for ref in refs:
         if ref.source is SourceKind.CDKD and replace(ref, source=SourceKind.CLOUDFORMATION) in selected:
             name = format_stack_name(ref)
-            session.out.warn(f"{name} is reported twice, because both sources have that stack.")
+            session.out.warn(
+                f"{name} is reported twice, because both CloudFormation and cdkd have that stack."
+            )
 
 
 def _report_unreadable_sources(session: CommandSession, search: StackSearch) -> list[StackReport]:

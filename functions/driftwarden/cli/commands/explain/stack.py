@@ -79,7 +79,7 @@ def _explain(
     history = stored.record
     if stack in scanned and not history.updated_at:
         raise PublishError(
-            f"The finding history of {stack.description} {stored.error or 'is unreadable'}. "
+            f"The record of earlier findings of {stack.description} {stored.error or 'is unreadable'}. "
             f"Check that you can read s3://{watched.reports.name}, or scan the stack again."
         )
 
@@ -193,7 +193,7 @@ def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
         if last and last.resources:
             counts = f" {last.checked:,} of {last.resources:,} resource(s) were compared fully."
         yield StyledLine(
-            f"Last full scan: {history.scanned_at} ({format_age(history.scanned_at, now)} ago).{counts}"
+            f"Last complete scan: {history.scanned_at} ({format_age(history.scanned_at, now)} ago).{counts}"
         )
     else:
         yield StyledLine("It has not been scanned fully yet, so nothing is known about drift.", "warn")

@@ -266,5 +266,5 @@ def _explain_clean_result(details: ResourceDetails) -> str:
     if any(item.is_open for item in details.tracked):
         return "The scanner's finding is still open, but this check did not see it. Confirm with a new scan"
     if details.report.findings:
-        return "The differences above are suppressed. Review whether they are still intended"
+        return "The differences above are hidden. Review whether they are still intended"
     return "No action is needed"

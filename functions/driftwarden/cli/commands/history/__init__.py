@@ -69,10 +69,10 @@ class HistoryOptions(ScannerDataOptions):
 @scanner_data_options
 @pass_options(HistoryOptions)
 def history(options: HistoryOptions) -> int:
-    """Print the event log: when findings opened, changed and ended.
+    """Show when findings opened, changed and ended.
 
-    Name stacks (also deleted ones), patterns, CDK construct paths, finding ids or account ids. Without a name
-    or a time, it prints the last 30 days of all stacks.
+    Name stacks (also deleted ones), patterns, CDK construct paths such as Shop/Orders, finding ids or
+    account ids. Without a name or a time, it prints the last 30 days of all stacks.
     """
     from driftwarden.cli.commands.history.run import run_history
 

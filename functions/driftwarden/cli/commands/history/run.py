@@ -160,7 +160,9 @@ def _load_pending(
 ) -> dict[LogObject, list[FindingEvent]]:
     stored = load_history(bucket, stack)
     if stored.error:
-        session.out.warn(f"the finding history of {stack.name} {stored.error}. Events may be missing.")
+        session.out.warn(
+            f"the record of earlier findings of {stack.name} {stored.error}. Events may be missing."
+        )
     pending = {}
     for path, body in queue_events(stored.record).pending_events.items():
         day, name = path.split("/")

@@ -113,5 +113,7 @@ def _load_history_or_warn(session: CommandSession, bucket: ReportBucket, stack: 
     """Return the finding history of a stack. One that is unreadable counts as empty, with a warning."""
     stored = load_history(bucket, stack)
     if stored.error:
-        session.out.warn(f"{stack.description} is not listed, because its finding history {stored.error}.")
+        session.out.warn(
+            f"{stack.description} is not listed, because its record of earlier findings {stored.error}."
+        )
     return stored.record

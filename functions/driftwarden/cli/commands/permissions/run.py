@@ -170,8 +170,8 @@ def _describe_other_reads(records: Sequence[ResourceState], source: SourceKind) 
         yield "a scan also reads the state: add s3:ListBucket and s3:GetObject on the state bucket"
     else:
         yield (
-            "if there is a control bucket or a state bucket, add s3:ListBucket and s3:GetObject on it, "
-            "and kms:Decrypt on its key"
+            "if there is a bucket with the rule file, or a state bucket, add s3:ListBucket and "
+            "s3:GetObject on it, and kms:Decrypt on its key"
         )
     yield (
         "optional: to use the last valid version of an invalid rule file, add s3:ListBucketVersions and "
@@ -196,7 +196,7 @@ def _describe_other_writes(
         lock = "its state record and lock"
         unconfirmed = "_driftwarden/unconfirmed/*"
     else:
-        lock = "locks/* of the control bucket, if there is one"
+        lock = "locks/* of the bucket with the rule file, if there is one"
         unconfirmed = "unconfirmed/*"
     yield (
         f"reverts lock the stack: add s3:PutObject and s3:DeleteObject on {lock}. "

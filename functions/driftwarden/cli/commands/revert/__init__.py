@@ -82,7 +82,8 @@ def request(options: RequestOptions) -> int:
     """Request a revert of findings, or of a whole stack.
 
     Nothing changes until the plan is approved. The plan leaves out a write that may reopen access or lose
-    data, unless you name its finding's id. A CDK construct path in place of STACK selects that construct.
+    data, unless you name its finding's id. A CDK construct path, such as Shop/Orders, in place of STACK
+    selects that construct.
     """
     from driftwarden.cli.commands.revert.run import request_revert
 

@@ -207,7 +207,7 @@ def _find_stack(bucket: ReportBucket, stacks: Sequence[StackId], path: str) -> S
 
     found = search_stacks(stacks, path, list_findings)
     if not found:
-        raise UsageError(f"The scanners have no open finding in {path}.")
+        raise UsageError(f"The deployment has no open finding in {path}.")
     if len(found) > 1:
         raise UsageError(f"{path} has findings in several stacks: {format_choices(list(found))}")
     return next(iter(found))

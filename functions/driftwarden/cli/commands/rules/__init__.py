@@ -30,8 +30,8 @@ class LocalFileOptions(ControlOptions):
 def rules() -> None:
     """Show, validate and store the rule file.
 
-    The rule file has ignore rules, severity overrides, exclusions and alert settings. It is stored in the
-    deployment's control bucket. To change it, save the output of `rules show`, edit it, and store it.
+    The rule file has ignore rules, changed severities, exclusions and alert settings. It is stored in the
+    deployment's S3 bucket. To change it, save the output of `rules show`, edit it, and store it.
 
     The ignore rules of cdkd stacks are in a second rule file, in cdkd's state bucket. Select it with
     `--source cdkd`.

@@ -90,7 +90,7 @@ def store_rules(options: LocalFileOptions) -> int:
     save_rule_file(session, control, body, stored)
     if parsed.exclusions:
         session.out.print_note(
-            "Exclusions apply from each fleet's next run. `driftwarden scan` starts one now."
+            "Exclusions apply from each fleet's next scan. `driftwarden scan` starts one now."
         )
     return SUCCESS
 

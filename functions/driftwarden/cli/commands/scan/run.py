@@ -182,7 +182,9 @@ def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
             break
         time.sleep(_POLL_SECONDS)
     if status != "SUCCEEDED":
-        raise DriftwardenError(f"The run ended as {status}. Check the execution {arn}, then redrive it.")
+        raise DriftwardenError(
+            f"The scan of the fleet ended as {status}. Check the execution {arn}, then redrive it."
+        )
     return started["startDate"].replace(microsecond=0)
 
 
@@ -191,7 +193,9 @@ def _collect_fleet_results(
 ) -> Iterator[ScanResult]:
     inventory = fleet.load_inventory(deployment.reports)
     if inventory is None:
-        raise DriftwardenError(f"The run finished, but s3://{deployment.reports.name} is unreadable.")
+        raise DriftwardenError(
+            f"The scan of the fleet finished, but s3://{deployment.reports.name} is unreadable."
+        )
     if not inventory.members:
         yield ScanResult(name=fleet.name, exit_status=INCOMPLETE, message="The fleet has no stacks.")
     for gap in inventory.gaps:
@@ -211,7 +215,7 @@ def _collect_fleet_results(
                 message = _UNCONFIRMED
             yield ScanResult(name=stack.name, exit_status=report.exit_status, message=message, report=report)
         else:
-            yield ScanResult(name=stack.name, exit_status=INCOMPLETE, message="Not scanned in this run.")
+            yield ScanResult(name=stack.name, exit_status=INCOMPLETE, message="Not scanned this time.")
 
 
 def _format_result(deployment: Deployment, result: ScanResult) -> list[str]:

@@ -68,7 +68,10 @@ class StatusOptions(ScannerDataOptions, FormatOptions):
 )
 @click.option("--owner", default="*", metavar="PATTERN", help="Only the stacks of this owner.")
 @click.option(
-    "--all", "show_suppressed", is_flag=True, help="Also list suppressed findings, such as accepted ones."
+    "--all",
+    "show_suppressed",
+    is_flag=True,
+    help="Also list hidden findings, such as accepted and ignored ones.",
 )
 @click.option(
     "--format",
@@ -87,11 +90,11 @@ class StatusOptions(ScannerDataOptions, FormatOptions):
 @scanner_data_options
 @pass_options(StatusOptions)
 def status(options: StatusOptions) -> int:
-    """List the open findings of all watched stacks.
+    """List the open findings of all stacks that the deployment scans.
 
     It reads the deployment's last reports, and scans nothing. To narrow the list, name stacks, patterns, CDK
-    construct paths, finding ids or account ids. --verbose adds the values that could not be compared, the
-    stacks without drift, and the stacks that are not watched.
+    construct paths such as Shop/Orders, finding ids or account ids. --verbose adds the values that were not
+    compared, the stacks without drift, and the stacks that the deployment does not scan.
     """
     from driftwarden.cli.commands.status.run import run_status
 

@@ -265,7 +265,7 @@ def _format_summary(report: FleetReport, options: StatusOptions) -> Iterator[Sty
     others = len(report.unwatched) - len(unwatched)
     notes = {
         "stack(s) were not scanned: the scan failed, is overdue or never ran.": totals.not_scanned,
-        "suppressed finding(s) are accepted or ignored (--all).": len(report.list_suppressed()),
+        "finding(s) are accepted or ignored (--all).": len(report.list_suppressed()),
         "stack(s) were destroyed; retained resources are not scanned (--verbose).": len(report.destroyed),
         "resource(s) or value(s) were not compared (--verbose).": sum(row.gap_count for row in report.stacks),
         "account(s) or state bucket(s) are not watched (--verbose).": others,

@@ -34,10 +34,10 @@ CERTAINTY_BY_EFFECT: Final[dict[Effect, Certainty]] = {
     Effect.HIDDEN_VALUE: "operation",
     Effect.POSSIBLE: "resource only",
 }
-_NO_WRITE: Final = "event history shows no write of this value"
+_NO_WRITE: Final = "CloudTrail shows no write of this value"
 _SEVERAL_WRITERS: Final = "several identities wrote the property"
 _NOT_A_TOOL: Final = "only a role that no person is using counts as a tool"
-_INCOMPLETE: Final = "event history had too many records to read"
+_INCOMPLETE: Final = "CloudTrail had too many records to read"
 _UNKNOWN_RESOURCE: Final = "CloudTrail does not show which resource another identity changed"
 _DELETION: Final = "a deletion is never a tool's routine"
 _MAY_BE_OLDER: Final = "CloudTrail does not show the value, which may be older than the searched records"

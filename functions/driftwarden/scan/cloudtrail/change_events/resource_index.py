@@ -103,10 +103,10 @@ def save_resource_index(bucket: ReportBucket, index: ResourceIndex) -> list[Noti
             _parse_index(stored, index.stack_id)
     except InvalidObjectError as error:
         if error.is_newer:
-            message = f"s3://{bucket.name}/{key} {error}. Until then, change events start no scans."
+            message = f"s3://{bucket.name}/{key} {error}. Until then, only scheduled scans find edits."
             return [Notice(kind="corruptObject", message=message)]
         notice = preserve_invalid(bucket, key, error, build_corrupt_prefix(index.stack_id))
-        notices.append(notice.append("Change events may have been missed."))
+        notices.append(notice.append("Recent edits may wait for the next scheduled scan."))
     if (body := index.to_json_bytes()) != stored:
         bucket.put(key, body)
     return notices

@@ -158,9 +158,7 @@ class UndeclaredComparison:
     def iter_decisions(self, earlier: Properties) -> Iterator[PathDecision]:
         """Yield a decision for each value that is as in the snapshot that an earlier scan stored."""
         for path in _iter_unchanged((), earlier, self._encoder.encode(self._current)):
-            yield PathDecision(
-                path, Verdict.EQUAL, "The live value equals the one in the scanner's snapshot."
-            )
+            yield PathDecision(path, Verdict.EQUAL, "The live value equals the one in the snapshot.")
 
     def update_undeclared_values(self) -> dict[str, Any]:
         """Return the stored values and those that became available, but none that `result` reports."""

@@ -313,4 +313,4 @@ class TestReader:
     def test_corrupt_history_is_named(self) -> None:
         bucket = fill_bucket(EMPTY)
         bucket.objects[build_history_key(STACK)] = b"x"
-        assert "finding history" in self.read(bucket)[1]
+        assert "record of earlier findings" in self.read(bucket)[1]
