@@ -33,6 +33,12 @@ EXCEPTIONS: Final = (
     "serves its last deployment",  # API Gateway's term.
     "until a deployment replaces them",  # ECS's term.
 )
+INTERNAL: Final = (
+    "acceptance", "approval gate", "change event", "control bucket", "event log", "finding history",
+    r"\bgaps?\b", "hub account", "member account", "reader role", "reports bucket", "responder",
+    "revert role", "severity override", "single template", "suppress", "watched stack",
+)  # fmt: skip
+"""Patterns of terms that the architecture page defines, and that a user of the command does not know."""
 RETIRED_IN_CODE: Final = {
     "cdkd_capture or undeclared_values": r"\.observed\b|observed (?:baseline|properties)",
     "snapshot": r"scanner(?:'s)?[ _]captur|snapshot(?:'s)?[ _]captur|captured_(?:at|by)\b",
@@ -70,6 +76,12 @@ def iter_texts() -> Iterator[tuple[str, str]]:
 
 def test_no_message_has_a_retired_term() -> None:
     assert [(name, text, terms) for name, text in iter_texts() if (terms := find_retired(text))] == []
+
+
+def test_help_has_no_term_that_only_the_code_needs() -> None:
+    page = " ".join(cli_reference.render_page().split())
+
+    assert re.findall("|".join(INTERNAL), page, re.IGNORECASE) == []
 
 
 @pytest.mark.parametrize(

@@ -278,7 +278,8 @@ connection_options = _combine_options(
     click.option(
         "--verbose",
         is_flag=True,
-        help="Also show rule codes and what was not compared. It prints debug lines too.",
+        help="Show more, such as what was not compared. `drift` and `explain` add each finding's rule code. "
+        "It prints debug lines too.",
     ),
     source_option,
     click.option(

@@ -12,8 +12,8 @@ from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
 
 INSTALLATION_ENV_VAR: Final = "DRIFTWARDEN_INSTALLATION"
 TEMPLATE_REFUSAL: Final = (
-    "{stack} in {region} was deployed from the single template, which a configuration file cannot update. "
-    "Nothing was changed. To keep its accepted values, rules and findings, follow "
+    "{stack} in {region} was deployed from the template of `make install`, which a configuration file "
+    "cannot update. Nothing was changed. To keep its accepted values, rules and findings, follow "
     "docs/guides/install.md#move-to-a-configuration-file."
 )
 

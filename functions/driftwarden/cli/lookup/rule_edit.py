@@ -107,7 +107,7 @@ def edit_local_rules(session: CommandSession, file: Path) -> RuleEdit:
     def write(text: str) -> None:
         replace_text(file, old, text)
         session.out.print_line(
-            f"✓ Wrote {file}. It applies only where you pass `--ignore-file {file}`. No scanner reads it."
+            f"✓ Wrote {file}. It applies only where you pass `--ignore-file {file}`. No deployment reads it."
         )
 
     return RuleEdit(str(file), SourceKind.CLOUDFORMATION, old or "", write)

@@ -259,7 +259,7 @@ def _load_state(source: CommandSession, target: Target) -> StackState:
     except (StateError, UsageError) as error:
         if not (target.id and stored.history):
             raise
-        message = f"No scanner reports {target.id} as open."
+        message = f"No deployed scan reports {target.id} as open."
         if similar := find_similar(target.id, stored.history.findings_by_id.keys() - {target.id}):
             message += f" Did you mean: {similar[0]}?"
         raise UsageError(f"{message} {error}") from error

@@ -127,7 +127,7 @@ def _summarize(scan: ScanReport, findings: Sequence[Finding], checked: int) -> t
     if findings:
         text = f"Findings: {len(findings) - suppressed:,}."
         if suppressed:
-            text += f" Suppressed: {suppressed:,}."
+            text += f" Hidden: {suppressed:,}."
         return f"{text} Resources in sync: {checked:,}.", ""
     if scan.summary.checked + scan.summary.skipped < scan.summary.resources:
         return f"No drift was found, but not everything was compared ({checked:,} were).", "medium"
@@ -229,7 +229,7 @@ def _build_groups(
         _Group("Not fully compared", uncompared, open=True),
         _Group("Declared values that were not compared", list_gaps(GapCause.UNRETURNED)),
         _Group("Warnings", list_warnings(scan.warnings, scan.resources), open=True),
-        _Group("Suppressed findings", suppressed_lines, open=is_severe),
+        _Group("Hidden findings", suppressed_lines, open=is_severe),
         _Group("NoEcho values, which cannot be compared", list_gaps(GapCause.MASKED)),
         _Group("Drift unknown: unsupported resource type", list_resources(Outcome.NOT_SUPPORTED)),
         _Group("Skipped: custom resources and nested stacks", list_resources(Outcome.SKIPPED)),

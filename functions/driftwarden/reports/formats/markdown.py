@@ -47,11 +47,11 @@ def render(scans: Sequence[ScanReport]) -> bytes:
     ]
     summary = _format_summary(scans, len(pairs))
     if suppressed:
-        summary += f", {len(suppressed):,} suppressed"
+        summary += f", {len(suppressed):,} hidden"
     lines = [
         f"### Driftwarden: {summary}",
         *format_table(_COLUMNS, [_build_row(*pair) for pair in pairs]),
-        *format_list("Suppressed findings:", suppressed),
+        *format_list("Hidden findings:", suppressed),
         *format_list("Warnings and resources that were not fully compared:", notes, _MAX_NOTES_LENGTH),
     ]
     return "\n".join((*lines, "")).encode()

@@ -212,7 +212,8 @@ class TestFleetStack:
         shops.run()
         text = explain("Shop1")
         assert all(
-            part in text for part in ("watched by fleet all", "Next run: by", "Alerted at", "lists it daily")
+            part in text
+            for part in ("watched by fleet all", "Next scan of the fleet: by", "Alerted at", "lists it daily")
         )
         del shops.account.get("Shop1", "Queue")["Policy"]
         shops.run()

@@ -206,7 +206,7 @@ def test_exported_page_follows_partial_scans(stack: WatchedStack, tmp_path: Path
     assert ("from 30 to 91" in page, "from 30 to 90" in page) == (True, False)
     stack.accept("Queue", "--reason", "slow consumer")
     page = scan_queue()
-    assert ("Findings: 0. Suppressed: 1." in page, "slow consumer" in page) == (True, True)
+    assert ("Findings: 0. Hidden: 1." in page, "slow consumer" in page) == (True, True)
     stack.scan()
     stack.live["Queue"] = 92
     assert "Findings: 1. Resources" in scan_queue()

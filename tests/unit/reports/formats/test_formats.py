@@ -119,8 +119,8 @@ class TestCsv:
 
 class TestMarkdown:
     def test_one_row_per_finding_by_severity(self, scan: ScanReport) -> None:
-        title, _, *table = render("markdown", scan).partition("\n\nSuppressed")[0].splitlines()
-        assert title == "### Driftwarden: 4 findings in 1 stack, 1 suppressed"
+        title, _, *table = render("markdown", scan).partition("\n\nHidden")[0].splitlines()
+        assert title == "### Driftwarden: 4 findings in 1 stack, 1 hidden"
         cells = [line.split(" | ") for line in table[2:]]
         assert [row[2] for row in cells] == ["`Url`", "`Topic`", "`Orders`", "`Orders`"]
         assert cells[1][3] == "deleted"

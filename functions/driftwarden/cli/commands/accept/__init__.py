@@ -53,9 +53,7 @@ class AcceptOptions(ResponseOptions):
 )
 @click.argument("names", nargs=-1, required=True, metavar="ID|STACK...")
 @click.option("--reason", default="", help="Why the values are correct. Required, except with --withdraw.")
-@click.option(
-    "--withdraw", is_flag=True, help="Withdraw the acceptances of these ids, so that they alert again."
-)
+@click.option("--withdraw", is_flag=True, help="Stop accepting these findings, so that they alert again.")
 @response_options
 @region_filter_option
 @scanner_data_options

@@ -103,4 +103,4 @@ def _has_unsent_change(history: FindingHistory | None, tracked: TrackedFinding) 
 
 def _build_outdated_report_error(session: CommandSession, item: SelectedFinding) -> NotAcceptableError:
     command = format_cli_command(session.deployment.name, "scan", item.stack.name)
-    return NotAcceptableError(f"the last report lacks what an acceptance needs. Run `{command}` first")
+    return NotAcceptableError(f"the last report lacks what `accept` needs. Run `{command}` first")

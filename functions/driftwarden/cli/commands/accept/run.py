@@ -236,9 +236,9 @@ class _BucketStore:
             removals.append((stack, document.stack_arn, logical_id, entry.path))
             out.print_line(f"{logical_id}:{format_path(entry.path)} in stack {stack.description}")
             out.print_line(f"        accepted by {entry.accepted_by}: {entry.reason or 'no reason'}")
-        question = "Withdraw this acceptance? The finding alerts again, and can be reverted."
+        question = "Stop accepting this value? The finding alerts again, and can be reverted."
         if len(targets) > 1:
-            question = "Withdraw these acceptances? The findings alert again, and can be reverted."
+            question = "Stop accepting these values? The findings alert again, and can be reverted."
         if not self.session.confirm(question, assume_yes=self.options.yes):
             return FAILED
 

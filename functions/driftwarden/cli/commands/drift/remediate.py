@@ -46,7 +46,7 @@ def remediate_stacks(
         refs = _exclude_managed_stacks(session, options, refs)
         if not session.store.control.has_bucket:
             session.out.warn(
-                "no deployment was found, so no accepted values or stored ignore rules are kept. If you "
+                "no bucket was found, so no accepted values or stored ignore rules are kept. If you "
                 "have any, run this in the account of your deployment, or pass --control-bucket."
             )
 

@@ -53,12 +53,13 @@ class ExplainOptions(ScannerDataOptions):
 def explain(options: ExplainOptions) -> int:
     """Show a finding's values, who made the edit, and how to respond.
 
-    Name a finding's id, or a resource: by its physical name, its ARN, its CDK construct path, or its stack
-    and logical id. An id is enough for any account and region that the deployment watches, and shows only
-    that finding. --verbose shows the whole resource, and why each value is or is not a finding.
+    Name a finding's id, or a resource: by its physical name, its ARN, its CDK construct path (such as
+    Shop/Orders), or its stack and logical id. An id is enough for any account and region that the deployment
+    scans, and shows only that finding. --verbose shows the whole resource, each finding's rule code, and why
+    each value is or is not a finding.
 
-    If you name only a stack, it shows whether the stack is watched, its last scan, and why each finding did
-    or did not alert.
+    If you name only a stack, it shows whether the deployment scans it, its last scan, and why each finding
+    did or did not alert.
     """
     from driftwarden.cli.commands.explain.run import run_explain
 

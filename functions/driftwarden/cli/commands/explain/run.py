@@ -233,7 +233,9 @@ def _find_stored(
         try:
             return find_finding(session, bucket, options.target, options.resource)
         except PublishError as error:
-            session.out.warn(f"only this account is searched, and no history or gate is shown. {error}")
+            session.out.warn(
+                f"only this account is searched, and no earlier findings or reverts are shown. {error}"
+            )
     return find_finding(session, None, options.target, options.resource)
 
 
@@ -250,7 +252,7 @@ def _open_stack(session: CommandSession, target: str, stored: StoredFinding) -> 
     if stored.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID):
         raise UsageError("The finding is about a scan, not about a resource.")
     if stack.ref.is_placeholder:
-        raise UsageError("Only the scanner reads a resource that belongs to no stack.")
+        raise UsageError("Only a deployment reads a resource that belongs to no stack.")
     if stack.account != session.clients.account_id:
         raise ConfigurationError(f"For live values, add --role-arn with a role in account {stack.account}.")
     if is_finding_id(target):

@@ -104,7 +104,9 @@ def _describe_watcher(
     elif isinstance(target, FleetScanTarget):
         yield StyledLine(f"{stack.description} is watched by fleet {target.name}.", "title")
     elif target:
-        yield StyledLine(f"{stack.description} is watched by the scanner of {target.name}.", "title")
+        yield StyledLine(
+            f"{stack.description} is watched as part of the listed stack {target.name}.", "title"
+        )
     elif watched.deployment:
         yield StyledLine(f"{stack.description} is not watched.", "warn")
         yield from map(StyledLine, watched.explain_unwatched(StackQuery.from_stack(stack)))
@@ -214,7 +216,7 @@ def _describe_next_scan(watched: WatchedStacks, target: ScanTarget, history: Fin
     if isinstance(target, FleetScanTarget):
         inventory = watched.inventories[target.name]
     if inventory:
-        label = "Next run"
+        label = "Next scan of the fleet"
         since = inventory.listed_at
         if ScannerSettings(scan_interval_minutes=target.interval_minutes).is_frequent:
             note = " It scans what was deployed or written to, and everything once a day."

@@ -71,7 +71,7 @@ def _format_one_finding(whole: ResourceDetails, commands: StackCommands) -> Iter
 
     steps = _iter_next_steps(details, commands, findings)
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps if not step.is_secondary))
-    more = "the history, the report's link and ignore rules"
+    more = "the rule code, the history, the report's link and ignore rules"
     if others := len(sort_findings(whole.report.findings)) - len(findings):
         more = f"{format_count(others, 'other finding')} of this resource, and more details"
     yield StyledLine(f"  --verbose adds {more}.", "dim")
@@ -262,9 +262,9 @@ def _offer_keep(
 def _explain_clean_result(details: ResourceDetails) -> str:
     """Return the advice for a clean resource, which may still have an open finding in the history."""
     if details.history is None or not details.history.updated_at:
-        return f"{NOT_CHECKED} To check them, use the account, region and --deployment of the scanner"
+        return f"{NOT_CHECKED} To check them, use the account, region and name of your deployment"
     if any(item.is_open for item in details.tracked):
-        return "The scanner's finding is still open, but this check did not see it. Confirm with a new scan"
+        return "The deployment's finding is still open, but this check missed it. Confirm with a new scan"
     if details.report.findings:
         return "The differences above are hidden. Review whether they are still intended"
     return "No action is needed"

@@ -43,7 +43,7 @@ class InitOptions(ConnectionOptions):
     metavar="ADDRESS",
     help="Email address, HTTPS URL or SQS queue ARN for alerts; may be repeated.",
 )
-@click.option("--allow-reverts", is_flag=True, help="Add the approval gate, which reverts approved edits.")
+@click.option("--allow-reverts", is_flag=True, help="Let the deployment revert edits after an approval.")
 @click.option(
     "-o",
     "--output",
@@ -58,7 +58,7 @@ def init(options: InitOptions) -> int:
 
     Without names, the deployment will watch all current and future stacks of the regions that this command
     searches. A pattern limits that fleet to the stacks that match. A name gives that stack its own Lambda
-    function. You do not need this command if you use the single template.
+    function. You do not need this command if you use `make install`.
 
     The file lists the secrets that the stacks reference, for you to review. The command reads no secret
     value. It never changes a file: if the file exists, it prints the tables to append, and exits with 1.

@@ -32,7 +32,7 @@ from driftwarden.fleet.discovery.sources import FleetDefinition
 from driftwarden.state.keys import DEFAULT_PREFIX
 
 _HEADER: Final = """# Written by `driftwarden init`. All settings: docs/reference/configuration.md
-# Review `secrets`: a table's scanner may read those values to compare the properties that use them."""
+# Review `secrets`: a table's scans may read those values to compare the properties that use them."""
 
 
 _DEFAULT_FILE: Final = Path("infra/watched-stacks.toml")
@@ -117,7 +117,7 @@ def _advise_on_deploy(path: Path, deployment: Deployment | None, tables: Sequenc
     if not omitted:
         return f"Review it, then run: {_format_deploy_command(path)}"
     return (
-        f"Do not deploy it as it is: that would delete the scanners of {join_names(omitted, _MAX_NAMES)}. "
+        f"Do not deploy it as it is: that would end the scans of {join_names(omitted, _MAX_NAMES)}. "
         "Copy its tables, apart from [defaults], into the file that you deployed, and deploy that one."
     )
 
@@ -150,7 +150,7 @@ def _print_additions(
     session.out.print_error(
         f"{path} already exists and was not changed. Append the lines above to it, and then run: "
         f"{_format_deploy_command(path)}",
-        "Keep all stacks in this one file. A deploy deletes the scanners of those that its file omits.",
+        "Keep all stacks in this one file. A deploy ends the scans of those that its file omits.",
     )
 
 
