@@ -172,7 +172,7 @@ class Walkthrough:
     def approve(self, plan_id: str) -> None:
         """Approve a plan and wait for its outcome."""
         self.progress.print_step(
-            "Approve the plan. Driftwarden applies it, and scans the stack to verify that"
+            "Approve the plan. Driftwarden applies it, and checks the result with a scan"
         )
         self.run_cli("revert", "approve", plan_id[:12], "--reason", "reviewed")
         outcome = self._wait_for_notification(plan_id, set(RunStatus))
