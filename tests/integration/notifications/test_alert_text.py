@@ -94,7 +94,7 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
         ({"Queue": 6}, {}, f"{medium}changed again: VisibilityTimeout changed from 30..."),
         ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: resolved: VisibilityTimeout (Queue)"),
         ({}, {"fault": "GetQueueAttributes"}, "HIGH [incomplete] Shop us-east-1: Queue not compared"),
-        ({}, {}, "INFO [ended] Shop us-east-1: no uncompared value needs action"),
+        ({}, {}, "INFO [ended] Shop us-east-1: the scan is no longer incomplete"),
     ):
         stack.live |= edit
         alert, sent, email = scan(stack, **event)

@@ -265,7 +265,7 @@ class TrackedFinding:
         if self.state is FindingState.RESOLVED and self.is_scan_health:
             if self.logical_id == SCAN_FAILURE_ID:
                 return "the scan works again"
-            return "no uncompared value needs action"
+            return "the scan is no longer incomplete"
         if self.suppression:
             return format_suppression(self.suppression)
         return self.closure.end_note or END_REASONS.get(self.state, "")

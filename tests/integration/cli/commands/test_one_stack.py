@@ -321,7 +321,7 @@ class TestListedStack:
         stack.scan()
         text = explain("Shop")
         assert ("The last scan failed at " in text, "Nothing was found" in text) == (True, False)
-        assert "Last complete scan" not in text
+        assert "Last full scan" not in text
 
     def test_unreadable_history_is_an_error(self, stack: WatchedStack) -> None:
         stack.denied.add(HISTORY)

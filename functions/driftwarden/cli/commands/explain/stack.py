@@ -195,7 +195,7 @@ def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
         if last and last.resources:
             counts = f" {last.checked:,} of {last.resources:,} resource(s) were compared fully."
         yield StyledLine(
-            f"Last complete scan: {history.scanned_at} ({format_age(history.scanned_at, now)} ago).{counts}"
+            f"Last full scan: {history.scanned_at} ({format_age(history.scanned_at, now)} ago).{counts}"
         )
     else:
         yield StyledLine("It has not been scanned fully yet, so nothing is known about drift.", "warn")
