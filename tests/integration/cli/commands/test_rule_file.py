@@ -11,6 +11,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import StateError
 from driftwarden.core.model import StackId
 from driftwarden.core.rules.exclusions import drop_expired
 from driftwarden.core.rules.rule_file import parse_rule_file
@@ -361,6 +362,37 @@ class TestRulesCommands:
         file.write_bytes(RULE + lines)
         result = run("rules", command, file)
         assert result.status == 1 and location in result.err
+
+
+class TestSeveralStacks:
+    @pytest.fixture(autouse=True)
+    def _edit_three_stacks(self, fleet: Shops) -> None:
+        fleet.edit(*STACKS[:3], VisibilityTimeout=5)
+        fleet.run()
+
+    @pytest.mark.parametrize("verb", ["accept", "ignore"])
+    def test_ids_need_no_access_to_their_resources(self, fleet: Shops, verb: str) -> None:
+        ids = [list_findings()[stack]["id"] for stack in STACKS[:2]]
+        fleet.account.fault = "GetQueueAttributes"
+        assert run(verb, *ids, "--reason", "tuned", "--yes").status == 0
+        fleet.account.fault = ""
+        fleet.run()
+        assert [*list_findings()] == ["Shop2"]
+
+    def test_pattern_accepts_no_value_of_a_failed_stack(self, fleet: Shops) -> None:
+        fleet.account.api.stacks["Shop1"].description["StackStatus"] = "UPDATE_ROLLBACK_FAILED"
+        fleet.run()
+        assert run("accept", "Shop[01]", "--reason", "tuned", "--yes").status == 2
+        (key,) = (key for key in fleet.account.objects if key.startswith("acceptances/"))
+        assert "Shop0" in key
+
+    def test_failed_write_says_how_many_values_were_accepted(
+        self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        add = Mock(side_effect=[None, StateError("Denied.")])
+        monkeypatch.setattr("driftwarden.state.control.ControlStore.add_acceptances", add)
+        result = run("accept", "*", "--reason", "tuned", "--yes")
+        assert (result.status, "Only the first 1 of these values" in result.err) == (1, True)
 
 
 class TestIgnoreCommand:
