@@ -39,7 +39,7 @@ COMMANDS = (
         ),
         (Installation.CONFIG_FILE, '"a:GetObject"]` in watched-stacks.toml, then run `make deploy`'),
         (Installation.CDK_APP, "constructs, then deploy the CDK app that contains Driftwarden"),
-        (Installation.NONE, 'role, that setting is `extra_read_actions = ["a:GetItem", "a:GetObject"]`'),
+        (Installation.NONE, 'that setting is `extra_read_actions = ["a:GetItem", "a:GetObject"]`'),
     ],
 )
 def test_denial_names_what_the_installation_has(
