@@ -12,7 +12,7 @@ import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
-from driftwarden.fleet.deployment.lookup import StackScanTarget
+from driftwarden.fleet.deployment.lookup import FleetScanTarget, StackScanTarget
 from driftwarden.gate.client import ApprovalClient
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.cloudformation.account import CUSTOM, REGION, SHOP, Account
@@ -130,6 +130,19 @@ def test_new_file_is_not_offered_for_a_deploy_that_deletes_scanners(run: Run, ac
     text = run("init {}", "Webshop").out
     assert ("would end the scans of Shop." in text, "make deploy" in text) == (True, False)
     assert "make deploy" in run("init Shop {} -o both.toml", "Webshop").out
+
+
+def test_new_file_warns_of_a_deployed_fleet_with_its_name(run: Run, account: Account) -> None:
+    fleet = FleetScanTarget(name="shop", arn="a", manual_arn="a", scanner_arn="a", interval_minutes=60)
+    outputs = account.cfn.stacks["Driftwarden"].description["Outputs"]
+    outputs[-1] = {"OutputKey": "FleetScanTarget", "OutputValue": fleet.model_dump_json()}
+    assert "replaces the settings of the deployed fleet shop" in run("init {}", "Shop*").err
+
+
+def test_new_file_does_not_cover_a_stack_of_its_name_in_another_account(run: Run, account: Account) -> None:
+    output = account.cfn.stacks["Driftwarden"].description["Outputs"][-1]
+    output["OutputValue"] = output["OutputValue"].replace(STACK.account, "999999999999")
+    assert "would end the scans of Shop." in run("init {}", "Shop").out
 
 
 def test_resource_is_found_by_its_physical_name_or_arn(run: Run, account: Account) -> None:

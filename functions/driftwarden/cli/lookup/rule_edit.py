@@ -64,6 +64,13 @@ class RuleEdit:
         pinned = [rule for rule in self._rules if rule.conditions and not rule.has_expired(today)]
         return [rule for rule in pinned if matches_location(rule, item) and not hides_finding(rule, item)]
 
+    def list_longer_rules(self, rule: IgnoreRule, item: SelectedFinding) -> list[IgnoreRule]:
+        """Return the file's rules that still hide the finding after a new rule has expired."""
+        if rule.expires is None:
+            return []
+        longer = [other for other in self._rules if other.expires is None or other.expires > rule.expires]
+        return [other for other in longer if hides_finding(other, item)]
+
     def remove(self, findings: Sequence[SelectedFinding], *, only_pinned: bool = False) -> list[IgnoreRule]:
         """Remove and return the rules that hide the findings. Raises UsageError if one of them has none."""
         candidates = [rule for rule in self._rules if rule.conditions or not only_pinned]

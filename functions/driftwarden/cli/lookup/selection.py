@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import NamedTuple
 
 from driftwarden.cli.lookup.findings import (
@@ -32,11 +33,13 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Path, ResourceState, SeverityLevel, StackId, StackState
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_stacks
+from driftwarden.state.deploy_race import rescan_if_deployed
 
 
 class Target(NamedTuple):
@@ -55,6 +58,7 @@ class SelectedFinding:
         resource: Its resource. From a history, it has no properties.
         state: Its stack, if the command scanned it.
         is_named: Whether the user gave its id.
+        has_unfinished_deploy: Whether a deploy was running, or had failed, when it was last seen.
     """
 
     stored: StoredFinding
@@ -66,6 +70,7 @@ class SelectedFinding:
     suppression: Suppression | None
     state: StackState | None = field(default=None, repr=False)
     is_named: bool = False
+    has_unfinished_deploy: bool = False
 
     @classmethod
     def from_history(cls, stored: StoredFinding) -> SelectedFinding:
@@ -88,10 +93,13 @@ class SelectedFinding:
             path=parse_path(tracked.path),
             level=tracked.level,
             suppression=tracked.suppression,
+            has_unfinished_deploy=_reports_unfinished_deploy(stored.report),
         )
 
     @classmethod
-    def from_scan(cls, stored: StoredFinding, state: StackState, finding: Finding) -> SelectedFinding:
+    def from_scan(
+        cls, stored: StoredFinding, state: StackState, report: StackReport, finding: Finding
+    ) -> SelectedFinding:
         """Convert a finding of the command's own scan. `stored` gives only its stack."""
         return cls(
             stored=replace(stored, tracked=None),
@@ -102,6 +110,7 @@ class SelectedFinding:
             level=finding.severity.level,
             suppression=finding.suppression,
             state=state,
+            has_unfinished_deploy=bool(report.during_deployment) or not state.is_stable,
         )
 
     @property
@@ -211,15 +220,29 @@ class FindingSelector:
                 states, source.clients, settings=settings, progress=progress, redactor=source.redactor
             )
 
-        for group, state, report in zip(by_stack.values(), states, reports, strict=True):
-            found = [SelectedFinding.from_scan(group[0].stored, state, item) for item in report.findings]
+        def rescan(newer: StackState) -> StackReport:
+            return scan_stacks([newer], source.clients, settings=settings, redactor=source.redactor)[0]
+
+        results = [
+            rescan_if_deployed(state, report, source.store, rescan)
+            for state, report in zip(states, reports, strict=True)
+        ]
+        for group, (state, report) in zip(by_stack.values(), results, strict=True):
+            convert = partial(SelectedFinding.from_scan, group[0].stored, state, report)
+            found = list(map(convert, report.findings))
             self.scanned += found
             ids = [target.id for target in group if target.id]
             for finding in select_findings(ids, report.findings):
-                yield replace(SelectedFinding.from_scan(group[0].stored, state, finding), is_named=True)
+                yield replace(convert(finding), is_named=True)
             if len(ids) < len(group):
                 _warn_if_incomplete(source, report)
                 yield from (item for item in found if not item.suppression)
+
+
+def _reports_unfinished_deploy(report: ScanReport | None) -> bool:
+    if report is None:
+        return False
+    return bool(report.during_deployment or (report.state and report.state.failed_status))
 
 
 def _find_reports_bucket(session: CommandSession) -> ReportBucket | None:

@@ -15,6 +15,7 @@ from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.lookup import rescan
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.scan.stack import scan_stacks
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.memory.acceptances import EDITS, drift, list_drift, list_entries, watched
 from tests.support.memory.memory_aws import CALLER
@@ -177,6 +178,28 @@ def test_declined_question_and_missing_reason_write_nothing(
     assert (declined.status, list_entries(watched)) == (1, [])
 
 
+def test_local_file_takes_no_stack_during_a_deploy(watched: WatchedStack, tmp_path: Path) -> None:
+    file = tmp_path / "ignore.toml"
+    watched.live["Cost"] = 1
+    watched.lock()
+    result = respond(watched, "accept", "Shop", *CONFIRMED, "--ignore-file", str(file))
+    assert (result.status, "unfinished or failed" in result.out, file.exists()) == (2, True, False)
+
+
+def test_local_file_takes_no_value_of_a_deploy_that_ended_during_the_scan(
+    watched: WatchedStack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def deploy_and_scan(*arguments: Any, **options: Any) -> Any:
+        if watched.template["Queue"] != 90:
+            watched.deploy(Queue=90)
+        return scan_stacks(*arguments, **options)
+
+    monkeypatch.setattr("driftwarden.cli.lookup.selection.scan_stacks", deploy_and_scan)
+    file = tmp_path / "ignore.toml"
+    result = respond(watched, "accept", "Shop", *CONFIRMED, "--ignore-file", str(file))
+    assert ("no open finding" in result.out, file.exists()) == (True, False)
+
+
 @pytest.mark.usefixtures("alerts")
 class TestSeveralFindings:
     @pytest.fixture
@@ -221,6 +244,27 @@ class TestSeveralFindings:
         assert (result.status, len(list_entries(watched))) == (2, 1)
         assert "is NOT accepted: its resource was deleted" in result.out
 
+    def test_stack_is_not_accepted_from_a_scan_during_a_deploy(
+        self, watched: WatchedStack, ids: list[str]
+    ) -> None:
+        watched.lock()
+        watched.scan()
+        result = respond(watched, "accept", "Shop", *CONFIRMED)
+        assert (result.status, "unfinished or failed" in result.out, list_entries(watched)) == (2, True, [])
+        assert respond(watched, "accept", ids[1], *CONFIRMED).status == 0
+
+    def test_end_date_that_an_earlier_rule_outlasts_is_named(
+        self, watched: WatchedStack, ids: list[str]
+    ) -> None:
+        def ignore(*options: str) -> str:
+            return respond(watched, "ignore", *options, *CONFIRMED).err
+
+        assert ignore(ids[0], "--expires", LAST_DAY) == ignore(ids[0], "--expires", "2999-01-31") == ""
+        assert ignore(ids[1]) == ""
+        for finding_id in ids:
+            warnings = ignore(finding_id, "--expires", "2998-01-31")
+            assert (warnings.count("still hides"), "after 2998-01-31" in warnings) == (1, True)
+
     def test_ignore_scans_the_stack_once(self, watched: WatchedStack, ids: list[str]) -> None:
         result = respond(watched, "ignore", *ids, "--expires", LAST_DAY, *CONFIRMED)
         assert (result.status, result.err, watched.response["exitStatus"]) == (0, "", 0)
@@ -244,6 +288,8 @@ class TestSeveralFindings:
         ("accept Shop --withdraw", "is not a finding id"),
         ("ignore Shop --reason tuned", "is not a finding id"),
         ("accept Shop --reason tuned --expires 2020-01-31", "in the past"),
+        ("accept Shop --reason x --ignore-file ignore.toml", "--reason is too short"),
+        (f"ignore {'a' * 12}-{'b' * 24} --reason x", "in words, with --reason"),
         ("accept Shop --withdraw --expires 2999-01-31", "cannot be combined"),
         ("accept Shop --reason tuned --ignore-file missing/ignore.toml", "does not exist"),
     ],

@@ -16,6 +16,7 @@ from driftwarden.cli.options import (
 )
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import require_full_id
+from driftwarden.core.formatting.sanitize import has_readable_text
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,6 +31,8 @@ class AcceptOptions(ResponseOptions):
     def __post_init__(self) -> None:
         if not self.withdraw and not self.reason.strip():
             raise UsageError("Say why the change stays: add --reason TEXT.")
+        if self.ignore_file and not self.withdraw and not has_readable_text(self.reason):
+            raise UsageError("--reason is too short for a rule. Say in words why the change stays.")
         if self.withdraw and self.expires:
             raise UsageError("--withdraw cannot be combined with --expires.")
         if self.withdraw:

@@ -33,7 +33,7 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
         raise _build_outdated_report_error(session, item)
     if finding.suppression:
         raise NotAcceptableError(_SUPPRESSED)
-    if not item.is_named and _has_unfinished_deploy(item):
+    if not item.is_named and item.has_unfinished_deploy:
         raise NotAcceptableError("an unfinished or failed deploy may have set it. To accept it, name its id")
     if session.ignore_file:
         _check_rule_can_pin(item, finding)
@@ -45,13 +45,6 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
     if reason := find_refusal(finding, value.value_hash):
         raise NotAcceptableError(reason)
     return value
-
-
-def _has_unfinished_deploy(item: SelectedFinding) -> bool:
-    if item.state:
-        return not item.state.is_stable
-    report = item.stored.report
-    return bool(report and report.state and report.state.failed_status)
 
 
 def _check_rule_can_pin(item: SelectedFinding, finding: Finding) -> None:

@@ -18,6 +18,7 @@ from driftwarden.cli.options import (
 )
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import require_full_id
+from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import SeverityLevel
 
 
@@ -45,8 +46,8 @@ class IgnoreOptions(ResponseOptions):
             )
         if self.stack_pattern and not self.by:
             raise UsageError("--stack widens the rule of --by. Add --by, or use --all-stacks.")
-        if not self.withdraw and not self.rule_reason.strip():
-            raise UsageError("Say why the change is expected, with --reason.")
+        if not self.withdraw and not has_readable_text(self.rule_reason):
+            raise UsageError("Say why the change is expected, in words, with --reason.")
         for finding_id in self.ids:
             require_full_id(finding_id)
 

@@ -97,6 +97,11 @@ def _plan_change(
             rule = edit.add(_format_rule(session, options, item, finding), options.expires)
             rules.append(rule)
             cautions += _iter_cautions(session, rule, item, finding)
+            for other in edit.list_longer_rules(rule, item):
+                session.out.warn(
+                    f"{other} still hides {item.location} after {rule.expires}. Remove it with --withdraw, "
+                    "and then repeat this command."
+                )
     if not edit.has_changes:
         noun = "this rule" if len(rules) == 1 else "these rules"
         session.out.print_line(f"{edit.location} already has {noun}.")

@@ -93,7 +93,7 @@ def run_init(options: InitOptions) -> int:
 
     if not options.subscribe:
         session.out.warn("The alerts topic has no subscriber. Set alert_subscriptions in [defaults].")
-    advice = _advise_on_deploy(path, deployment, tables)
+    advice = _advise_on_deploy(session, path, deployment, tables)
     roots = {ref.root for ref in (*selection.listed, *selection.discovered)}
     session.out.print_line(f"Wrote {path} for {len(roots)} stack(s). {advice}")
     return SUCCESS
@@ -105,15 +105,28 @@ def _format_deploy_command(path: Path) -> str:
     return f"make deploy CONFIG={shlex.quote(str(path))}"
 
 
-def _advise_on_deploy(path: Path, deployment: Deployment | None, tables: Sequence[_Table]) -> str:
+def _advise_on_deploy(
+    session: CommandSession, path: Path, deployment: Deployment | None, tables: Sequence[_Table]
+) -> str:
     """Return the next step. A deploy deletes the scanners of each table that the new file lacks."""
     omitted = []
     if deployment:
         written = {(table.get("name"), table.get("region")) for _, table in tables}
         stacks = deployment.list_targets(StackScanTarget)
         fleets = deployment.list_targets(FleetScanTarget)
-        omitted += [stack.name for stack in stacks if (stack.name, stack.region) not in written]
+        omitted += [
+            stack.name
+            for stack in stacks
+            if (stack.name, stack.region) not in written or stack.account != session.clients.account_id
+        ]
         omitted += [f"fleet {fleet.name}" for fleet in fleets if (fleet.name, None) not in written]
+        # A deployment does not publish a fleet's settings, so the same name can select fewer stacks.
+        if replaced := [fleet.name for fleet in fleets if (fleet.name, None) in written]:
+            session.out.warn(
+                f"Deploying this file replaces the settings of the deployed fleet {replaced[0]}, and ends "
+                "the scans of the stacks, regions and accounts that it omits. Compare it with the file that "
+                "you deployed."
+            )
     if not omitted:
         return f"Review it, then run: {_format_deploy_command(path)}"
     return (
