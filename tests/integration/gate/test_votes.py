@@ -43,6 +43,18 @@ def test_second_approval_resumes_run(quorum_gate: GateHarness, plan: dict[str, A
     assert (quorum_gate.live("Orders"), quorum_gate.live("Returns")) == (30, 30)
 
 
+def test_reminders_end_with_the_last_approval(quorum_gate: GateHarness, plan: dict[str, Any]) -> None:
+    quorum_gate.decide(plan)
+    assert quorum_gate.remind(plan) == {"reminded": True}
+    quorum_gate.decide(plan, by="d-2")
+    assert quorum_gate.remind(plan) == {"reminded": False}
+
+
+def test_outcome_is_stored_under_its_plan_and_run(quorum_gate: GateHarness, plan: dict[str, Any]) -> None:
+    quorum_gate.decide(plan, "reject")
+    assert quorum_gate.notify(plan, "rejected")["outcome"].endswith(f"/{plan['planId']}-1.json")
+
+
 def test_repeated_approval_counts_once(quorum_gate: GateHarness, plan: dict[str, Any]) -> None:
     responses = [quorum_gate.decide(plan, by="d-1") for _ in range(2)]
     assert ([response["missing"] for response in responses], quorum_gate.calls.tokens) == ([1, 1], [])

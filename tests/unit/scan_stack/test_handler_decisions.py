@@ -1,0 +1,82 @@
+"""What the scanner does around a scan: its heartbeat, a failed request from the queue, and nested stacks."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from driftwarden.core.errors import DriftwardenError, PublishError, StateError
+from driftwarden.core.model import StackRef
+from scan_stack import handler
+from scan_stack.nested import is_declared_by_parent, scan_with_nested
+from scan_stack.partial import MAX_POSTPONEMENTS
+from tests.support.notifications.builders import NOW
+from tests.support.tables import table
+
+CLEAN: dict[str, Any] = {"problems": []}
+UNDELIVERED = {"problems": ["sns:Publish was denied"]}
+
+
+@table(
+    "response, is_sent",
+    {
+        "clean": (CLEAN, True),
+        "problem": (UNDELIVERED, False),
+        "problem in a nested stack": (CLEAN | {"nested": [UNDELIVERED]}, False),
+        "skipped": ({"skipped": "busy"}, False),
+    },
+)
+def test_heartbeat_follows_only_a_scan_without_problems(
+    monkeypatch: pytest.MonkeyPatch, response: Any, is_sent: bool
+) -> None:
+    send = Mock()
+    monkeypatch.setattr(handler, "parse_event", Mock())
+    monkeypatch.setattr(handler, "run", Mock(return_value=response))
+    monkeypatch.setattr(handler, "send_heartbeat", send)
+
+    handler._scan({"scheduledTime": NOW}, Mock(), Mock())
+
+    assert send.called is is_sent
+
+
+@table(
+    "error, stays_in_queue",
+    {"not stored or sent": (PublishError("denied"), True), "in the history": (StateError("denied"), False)},
+)
+def test_last_attempt_stays_in_the_queue_if_its_result_is_lost(
+    monkeypatch: pytest.MonkeyPatch, error: DriftwardenError, stays_in_queue: bool
+) -> None:
+    monkeypatch.setattr(handler, "parse_event", lambda *_: Mock(postponed=MAX_POSTPONEMENTS))
+    monkeypatch.setattr(handler, "run", Mock(side_effect=error))
+
+    response = None
+    with suppress(PublishError):
+        response = handler._scan_message({"Records": [{"body": "{}"}]}, Mock(), Mock())
+
+    assert (response is None) is stays_in_queue
+
+
+@table("logical_id, is_declared", {"recorded": ("Network", True), "removed": ("Queue", False)})
+def test_nested_stack_without_state_is_an_error_while_its_parent_has_it(
+    logical_id: str, is_declared: bool
+) -> None:
+    store = Mock()
+    store.load.return_value = Mock(records={logical_id: Mock()}, unreadable=[])
+    assert is_declared_by_parent(store, StackRef("Shop~Network", "us-east-1")) is is_declared
+
+
+def test_nested_stack_with_its_own_scanner_is_not_scanned_twice() -> None:
+    names = ("Shop~Network", "Shop~Data", "Shop~Data~Tables")
+    scanned = []
+
+    def scan(ref: StackRef, found: list[StackRef]) -> dict[str, Any]:
+        scanned.append(ref.name)
+        found.extend(StackRef(name, ref.region) for name in names)
+        return {}
+
+    scan_with_nested(StackRef("Shop", "us-east-1"), scan, excluded=["Shop~Data"])
+
+    assert scanned == ["Shop", "Shop~Network"]
