@@ -104,9 +104,7 @@ def _describe_watcher(
     elif isinstance(target, FleetScanTarget):
         yield StyledLine(f"{stack.description} is watched by fleet {target.name}.", "title")
     elif target:
-        yield StyledLine(
-            f"{stack.description} is watched as part of the listed stack {target.name}.", "title"
-        )
+        yield StyledLine(f"{stack.description} is watched by the Lambda function for {target.name}.", "title")
     elif watched.deployment:
         yield StyledLine(f"{stack.description} is not watched.", "warn")
         yield from map(StyledLine, watched.explain_unwatched(StackQuery.from_stack(stack)))
