@@ -27,7 +27,7 @@ def test_finding_returns_when_its_acceptance_expires(
     stack.objects[key] = stack.objects[key].replace(b"2999", b"2001")
     stack.wait(48)
     (alert,) = stack.scan()
-    assert (alert["kind"], "rule expired or ended" in stack.messages[0]["email"]) == ("drift", True)
+    assert (alert["kind"], "no longer accepted" in stack.messages[0]["email"]) == ("drift", True)
     assert alert["findings"][0]["status"]["since"][:10] < alert["scan"]["finishedAt"][:10]
 
 
