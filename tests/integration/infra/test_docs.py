@@ -79,6 +79,12 @@ def test_attack_table_is_parsed() -> None:
     assert len(ATTACKS) > 10
 
 
+def test_files_of_the_main_paths_exist() -> None:
+    files = re.findall(r"`((?:functions|infra)/\S+\.py)`", ARCHITECTURE)
+    assert files
+    assert [file for file in files if not (ROOT / file).exists()] == []
+
+
 def test_changelog_matches_version() -> None:
     changes = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
     released = re.findall(r"^## \[(\d+\.\d+\.\d+)\] - \d{4}-\d\d-\d\d$", changes, re.MULTILINE)
