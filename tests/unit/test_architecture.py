@@ -1,4 +1,4 @@
-"""Source checks that the import contracts in `pyproject.toml` cannot express."""
+"""Source checks that the import contracts in `.importlinter` cannot express."""
 
 from __future__ import annotations
 
