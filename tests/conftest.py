@@ -9,6 +9,7 @@ import sys
 import time
 import uuid
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -16,19 +17,24 @@ import botocore.endpoint
 import pytest
 from hypothesis import HealthCheck, settings
 
+from driftwarden.cli.lookup import source_search
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
+from driftwarden.fleet.deployment import region_search
 from driftwarden.fleet.deployment.region_search import CACHE_ENV_VAR
 from driftwarden.scan.read import quotas, scheduler
+from driftwarden.state.ownership import lookup
 
 # Let a failed assertion in a harness show its values. This must precede the first import of a harness.
 pytest.register_assert_rewrite("tests.support")
 
+from tests.support import clock
 from tests.support.caches import install_botocore_caches, install_moto_caches
 from tests.support.leaks.decoding import list_decodings
 from tests.support.moto_gaps import reject_unimplemented_reads
-from tests.support.paths import ROOT
 from tests.support.run_order import get_position
 from tests.support.scan.permissions import ScanRequests
+
+REAL_ENDPOINTS = ("tests/e2e/", "tests/benchmarks/")
 
 install_botocore_caches()
 
@@ -71,37 +77,53 @@ def pytest_sessionfinish() -> None:
     gc.freeze()
 
 
-REAL_ENDPOINTS = (ROOT / "tests/e2e", ROOT / "tests/benchmarks")
-
-
 @pytest.fixture(autouse=True)
-def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Skip backoff and rate limit delays in tests that use an in-process emulator."""
-    if not any(request.path.is_relative_to(folder) for folder in REAL_ENDPOINTS):
-        clock = SimpleNamespace(sleep=lambda seconds: None, monotonic=time.monotonic)
-        monkeypatch.setattr(botocore.endpoint, "time", clock)
-        monkeypatch.setattr(quotas, "time", clock)
-        monkeypatch.setattr(scheduler, "time", clock)
+def isolate_test(
+    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, cache_root: Path
+) -> Iterator[None]:
+    """Set up and check each test. This is one fixture, because pytest's work for each one adds up.
 
+    A test fails if its scan sends a read that `driftwarden permissions` does not name for its stack.
+    """
+    monkeypatch.setenv(CACHE_ENV_VAR, f"{cache_root}/{uuid.uuid4().hex}")
+    _enable_two_regions(monkeypatch)
+    requests = None
+    if not request.node.nodeid.startswith(REAL_ENDPOINTS):
+        _skip_retry_delays(monkeypatch)
+        requests = ScanRequests(monkeypatch)
 
-@pytest.fixture(autouse=True)
-def check_scan_requests(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Fail a test whose scan sends a read that `driftwarden permissions` does not name for its stack."""
-    if any(request.path.is_relative_to(folder) for folder in REAL_ENDPOINTS):
+    with _restore_loggers():
         yield
-        return
-    requests = ScanRequests(monkeypatch)
-    yield
-    assert requests.list_denied() == [], "Declare the call in the type's `extra_read_calls`"
+
+    clock.reset()
+    if requests:
+        assert requests.list_denied() == [], "Declare the call in the type's `extra_read_calls`"
 
 
-@pytest.fixture(autouse=True)
-def enable_two_regions(monkeypatch: pytest.MonkeyPatch) -> None:
+def _skip_retry_delays(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Skip backoff and rate limit delays in tests that use an in-process emulator."""
+    without_sleep = SimpleNamespace(sleep=lambda seconds: None, monotonic=time.monotonic)
+    for module in (botocore.endpoint, quotas, scheduler):
+        monkeypatch.setattr(module, "time", without_sleep)
+
+
+def _enable_two_regions(monkeypatch: pytest.MonkeyPatch) -> None:
     """The emulators lack account:ListRegions, so each ownership check would list over thirty regions."""
-    for module in ("state.ownership.lookup", "cli.lookup.source_search", "fleet.deployment.region_search"):
-        monkeypatch.setattr(
-            f"driftwarden.{module}.list_enabled_regions", lambda _, **__: ["us-east-1", "eu-west-1"]
-        )
+    for module in (lookup, source_search, region_search):
+        monkeypatch.setattr(module, "list_enabled_regions", lambda _, **__: ["us-east-1", "eu-west-1"])
+
+
+@contextmanager
+def _restore_loggers() -> Iterator[None]:
+    """Undo the process-wide logging setup of the Lambda runtime, which would hide later CLI warnings."""
+    loggers = map(logging.getLogger, ("driftwarden", "botocore", "boto3", "urllib3"))
+    saved = [(logger, [*logger.handlers], logger.level, logger.propagate) for logger in loggers]
+    yield
+    for logger, handlers, level, propagate in saved:
+        logger.handlers, logger.propagate = handlers, propagate
+        # Setting a level visits every logger of the process.
+        if logger.level != level:
+            logger.setLevel(level)
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -112,29 +134,16 @@ def cache_root(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return root
 
 
-@pytest.fixture(autouse=True)
-def cache_folder(cache_root: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Give each test an empty cache. The folder is created on first use."""
-    folder = cache_root / uuid.uuid4().hex
-    monkeypatch.setenv(CACHE_ENV_VAR, str(folder))
-    return folder
+@pytest.fixture
+def cache_folder() -> Path:
+    """Return this test's own cache. The folder is created on first use."""
+    return Path(os.environ[CACHE_ENV_VAR])
 
 
 @pytest.fixture
 def config_file_installation(monkeypatch: pytest.MonkeyPatch) -> None:
     """Give the advice of a function that `make deploy` created."""
     monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.CONFIG_FILE)
-
-
-@pytest.fixture(autouse=True)
-def restore_loggers() -> Iterator[None]:
-    """Undo the process-wide logging setup of the Lambda runtime, which would hide later CLI warnings."""
-    loggers = map(logging.getLogger, ("driftwarden", "botocore", "boto3", "urllib3"))
-    saved = [(logger, [*logger.handlers], logger.level, logger.propagate) for logger in loggers]
-    yield
-    for logger, handlers, level, propagate in saved:
-        logger.handlers, logger.propagate = handlers, propagate
-        logger.setLevel(level)
 
 
 @pytest.fixture(scope="session")

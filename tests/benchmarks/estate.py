@@ -20,6 +20,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.reports.storage.keys import HISTORIES, LATEST
 from process_change_events.handler import handler as route
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
+from tests.support import clock
 from tests.support.handlers.deployed import DeployedHandlers
 
 ESTATE_STACKS: Final = 10_000
@@ -31,18 +32,6 @@ KNOWN_RECORDS_PER_HOUR: Final = 5_000
 _SHARDS: Final = 10
 """An upper bound for the invocations that list the accounts, and for the pages of a listing."""
 _STACK_PREFIXES: Final = (HISTORIES, LATEST)
-_CLOCK_USERS: Final = (
-    "scan_stack.alerts",
-    "scan_stack.comparison",
-    "scan_stack.context",
-    "scan_stack.run",
-    "coordinate_fleet.alerts",
-    "coordinate_fleet.discover",
-    "coordinate_fleet.summary",
-    "coordinate_fleet.schedule",
-    "coordinate_fleet.unmanaged",
-    "driftwarden.fleet.discovery.marks",
-)
 
 Handler: TypeAlias = Callable[[Any, Any], dict[str, Any]]
 
@@ -137,6 +126,7 @@ class Region:
         self.names = [f"app{number}" for number in range(SAMPLE_STACKS)]
         self._handlers = DeployedHandlers(patch)
         self._weight, self._lock = 0, threading.Lock()
+        # The start cannot be fixed, because the emulator dates the stacks with the real time.
         self.now, self.usage = datetime.now(UTC) + timedelta(hours=1), Usage()
         self._sqs, self._stacks = emulator.client("sqs"), emulator.client("cloudformation")
         self._s3 = emulator.client("s3")
@@ -151,9 +141,7 @@ class Region:
             self._stacks.get_waiter("stack_create_complete").wait(StackName=name, WaiterConfig={"Delay": 0.1})
         queue = self._stacks.describe_stack_resource(StackName=self.names[0], LogicalResourceId="QueueA")
         self._queue_prefix = queue["StackResourceDetail"]["PhysicalResourceId"].rpartition("/")[0]
-        clock = type("Clock", (datetime,), {"now": lambda _: self.now})
-        for module in _CLOCK_USERS:
-            patch.setattr(f"{module}.datetime", clock)
+        clock.freeze(self.now)
         send, own_key = BaseClient._make_api_call, emulator.environment["AWS_ACCESS_KEY_ID"]
 
         def count(client: Any, operation: str, parameters: Any) -> Any:
@@ -196,6 +184,7 @@ class Region:
         times = [self.now + timedelta(minutes=minute) for minute in range(5, 60, 10)]
         self._writes += [(at, service) for at in times for service in services]
         self.now += timedelta(hours=1)
+        clock.freeze(self.now)
 
     def _create_hub(self, emulator: Emulator) -> dict[str, str]:
         for bucket in ("reports", "control"):

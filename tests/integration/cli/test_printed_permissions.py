@@ -1,6 +1,6 @@
 """Each request of the `drift` command is allowed or named by `permissions`, also outside the resource reads.
 
-The fixture `check_scan_requests` checks only those reads, but in every test.
+The fixture `isolate_test` checks only those reads, but in every test.
 """
 
 from __future__ import annotations

@@ -19,21 +19,12 @@ from driftwarden.core.errors import StateError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from runtime.function import redactor
+from tests.support import clock
 from tests.support.handlers.change_events import ChangeEventHarness, make_write_event
-from tests.support.handlers.deployed import SCANNER_CLOCK_USERS
 from tests.support.handlers.fleet import ACCOUNTS, OWN_READER_ARN, SECRET, FleetHarness, build_role_arn
 from tests.support.handlers.scanner import ScannerHarness, build_state_key
 
 MEMBER = ACCOUNTS[0]
-CLOCK_USERS = (
-    *SCANNER_CLOCK_USERS,
-    "coordinate_fleet.alerts",
-    "coordinate_fleet.discover",
-    "coordinate_fleet.summary",
-    "coordinate_fleet.schedule",
-    "coordinate_fleet.summary",
-    "driftwarden.fleet.discovery.marks",
-)
 
 
 class EventFleet(FleetHarness):
@@ -48,9 +39,7 @@ class EventFleet(FleetHarness):
             "executionInput": {"scheduledTime": "2026-03-01T00:00:00Z"},
         }
         self.started = datetime(2026, 3, 1, tzinfo=UTC)
-        clock = type("Clock", (datetime,), {"now": lambda _: self.started})
-        for module in CLOCK_USERS:
-            monkeypatch.setattr(f"{module}.datetime", clock)
+        clock.freeze(self.started)
         harness.sqs.create_queue(QueueName="changes")
         harness.sqs.create_queue(QueueName="alerts")
         harness.sqs.create_queue(QueueName="scans.fifo", Attributes={"FifoQueue": "true"})
@@ -74,6 +63,10 @@ class EventFleet(FleetHarness):
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
         monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
 
+    def wait(self, **duration: float) -> None:
+        self.started += timedelta(**duration)
+        clock.freeze(self.started)
+
     def _look_up(self, region: str, request: dict[str, Any]) -> dict[str, Any]:
         start = format_timestamp(request["StartTime"])
         self.windows.append(f"{request['StartTime']:%T}-{request['EndTime']:%T}")
@@ -95,12 +88,12 @@ class EventFleet(FleetHarness):
 
     def discover(self, hours: float = 1) -> list[dict[str, Any]]:
         """Advance the clock, and return the scan requests of a run without sending them."""
-        self.started += timedelta(hours=hours)
+        self.wait(hours=hours)
         return [scan for group in self.list_groups() for scan in group]
 
     def is_scanned(self, hours: float = 1) -> bool:
         """Advance the clock, run the fleet, and return whether it scanned a stack."""
-        self.started += timedelta(hours=hours)
+        self.wait(hours=hours)
         before = self._count_reports()
         assert self.run()["totals"]["notScanned"] == 0
         return self._count_reports() > before
@@ -378,7 +371,7 @@ def test_unread_edit_is_scanned_by_the_next_run_although_a_gap_is_open(fleet: Ev
 def test_stack_that_a_run_has_no_time_for_goes_first_in_the_next(fleet: EventFleet) -> None:
     fleet.log_write()
     (request,) = fleet.discover()
-    fleet.started += timedelta(minutes=46)
+    fleet.wait(minutes=46)
     assert "out of time" in fleet.harness.invoke(request)["skipped"]
     assert fleet.run_step("summarize")["totals"]["notScanned"] == 0
     fleet.deploy(MEMBER, "New")

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+from datetime import timedelta
 from typing import Any
 
 import pytest
 
 from driftwarden.scan.read.prefetch_cache import PrefetchCache
+from tests.support import clock
 from tests.support.memory.acceptances import EDITS, drift, list_drift, watched
 from tests.support.memory.watched_stack import (
     HISTORY,
@@ -118,11 +120,9 @@ def test_batch_response_from_before_the_edit_ends_no_acceptance(
     assert load_suppressed(watched)
 
 
-def test_unreadable_snapshot_does_not_revive_an_ended_acceptance(
-    watched: WatchedStack, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("driftwarden.remediation.accept.format_timestamp", lambda _: "2020-01-01T00:00:00Z")
+def test_unreadable_snapshot_does_not_revive_an_ended_acceptance(watched: WatchedStack) -> None:
     accept(watched, "Ssh", 1)
+    clock.advance(timedelta(days=1))
     for value in (0, 1):
         watched.live["Ssh"] = value
         watched.scan()

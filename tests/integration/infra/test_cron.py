@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from datetime import date
-from unittest.mock import Mock
 
 import pytest
+import time_machine
 
 from infra.config.cron import compute_max_interval
 
@@ -68,8 +68,8 @@ def test_invalid_expression_error_names_field(expression: str, message: str) -> 
     assert message in str(raised.value)
 
 
-def test_schedules_are_evaluated_from_today(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("infra.config.cron.date", Mock(today=lambda: date(2050, 6, 1)))
+@time_machine.travel(date(2050, 6, 1))
+def test_schedules_are_evaluated_from_today() -> None:
     assert compute_max_interval("cron(0 6 * * ? 2050)") == DAY
     with pytest.raises(ValueError, match="never or only once"):
         compute_max_interval("cron(0 6 * * ? 2030)")

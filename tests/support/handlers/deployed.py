@@ -14,10 +14,6 @@ import scan_stack.handler
 from driftwarden.fleet.discovery.sources import FleetDefinition
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 
-SCANNER_CLOCK_USERS = tuple(
-    f"scan_stack.{name}" for name in ("alerts", "comparison", "context", "rules", "run")
-)
-"""The scanner's modules that call `datetime.now`. A simulated clock must replace it in all of them."""
 _SETTING_KEYS = {to_camel(name) for name in ScannerSettings.model_fields}
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from datetime import UTC, datetime, timedelta
-from importlib import import_module
 from typing import Any
 
 import pytest
@@ -19,16 +18,12 @@ from tests.support.scan.cloudtrail_records import Record
 HISTORY_DELAY = timedelta(minutes=15)
 _BATCH_WINDOW = timedelta(minutes=1)
 _PAGE_SIZE = 50
-_LAZY_CLOCK_USERS = ("resources.services.autoscaling.controllers", "state.cloudformation.catalog")
-"""The simulated clock reaches only the modules that are already imported."""
 
 
 class CloudTrailFleet(MemoryFleet):
     """With change events, a write starts a scan after a minute, long before event history has it."""
 
     def __init__(self, account: MemoryAccount, monkeypatch: pytest.MonkeyPatch, *, has_events: bool) -> None:
-        for module in _LAZY_CLOCK_USERS:
-            import_module(f"driftwarden.{module}")
         super().__init__(account, monkeypatch)
         self._has_events = has_events
         self._history: list[tuple[datetime, str]] = []

@@ -3,37 +3,26 @@
 from __future__ import annotations
 
 import json
-import sys
-from datetime import UTC, datetime, timedelta, tzinfo
-from inspect import getsource
-from typing import Any, Self
+from datetime import UTC, datetime, timedelta
+from typing import Any
 from uuid import uuid4
 
 import pytest
 
 from coordinate_fleet.handler import handler as coordinate
+from tests.support import clock
 from tests.support.memory.tool_estate import MemoryAccount
 
-PACKAGES = (
-    "coordinate_fleet",
-    "driftwarden",
-    "scan_stack",
-    "send_digest",
-    "tests.integration",
-    "tests.support",
-)
 _BATCH_WINDOW = timedelta(seconds=30)
 Alert = dict[str, Any]
 """The JSON body of an alert, with its `subject`, `text`, `attributes` and `topic`."""
 
 
-class _ClockType(type):
-    def __instancecheck__(cls, instance: object) -> bool:
-        return isinstance(instance, datetime)
-
-
 class MemoryFleet:
     """A fleet with change events and a gate. `table` and `fields` change the events of its runs."""
+
+    _offset = timedelta(0)
+    """The recorded cases in `../shared` add this to the current time."""
 
     def __init__(self, account: MemoryAccount, monkeypatch: pytest.MonkeyPatch) -> None:
         self.account = account
@@ -43,9 +32,7 @@ class MemoryFleet:
         }
         self._alerts: list[Alert] = []
         self._writes: list[tuple[datetime, dict[str, str]]] = []
-        self._queue: list[tuple[timedelta, str]] = []
-        self._offset = timedelta(0)
-        self._install_clock(monkeypatch)
+        self._queue: list[tuple[timedelta, str]] = []  # Each message has its remaining delay.
         call = account.call
 
         def intercept(operation: str, request: dict[str, Any]) -> dict[str, Any]:
@@ -56,7 +43,7 @@ class MemoryFleet:
                 return {"QueueUrl": request["QueueName"]}
             if operation == "SendMessage" and request["QueueUrl"] == "alerts":
                 delay = _BATCH_WINDOW + timedelta(seconds=request["DelaySeconds"])
-                self._queue.append((self._offset + delay, request["MessageBody"]))
+                self._queue.append((delay, request["MessageBody"]))
             if operation == "Publish":
                 self._alerts.append(parse_alert(request))
             return response
@@ -65,17 +52,22 @@ class MemoryFleet:
 
     def wait(self, hours: float) -> None:
         """Advance the clock, and serve the alerts queue as its messages become due."""
-        end = self._offset + timedelta(hours=hours)
-        while self._queue and (due := min(self._queue)[0]) <= end:
-            batch = [{"body": body} for at, body in self._queue if at <= due + _BATCH_WINDOW]
-            self._queue = [(at, body) for at, body in self._queue if at > due + _BATCH_WINDOW]
-            self._offset = max(self._offset, due)
+        remaining = timedelta(hours=hours)
+        while self._queue and (delay := min(self._queue)[0]) <= remaining:
+            self._advance_clock(delay)
+            remaining -= delay
+            batch = [{"body": body} for left, body in self._queue if left <= _BATCH_WINDOW]
+            self._queue = [(left, body) for left, body in self._queue if left > _BATCH_WINDOW]
             coordinate({"Records": batch}, self.account._create_context())
-        self._offset = end
+        self._advance_clock(remaining)
+
+    def _advance_clock(self, duration: timedelta) -> None:
+        clock.advance(duration)
+        self._queue = [(left - duration, body) for left, body in self._queue]
 
     def record_writes(self, **operations: str) -> None:
         """Add a call to event history for each service, so that a scheduled run reads that service."""
-        now = datetime.now(UTC) + self._offset
+        now = datetime.now(UTC)
         for service, name in operations.items():
             event = {"EventId": str(uuid4()), "EventSource": f"{service}.amazonaws.com", "EventName": name}
             self._writes.append((now, event))
@@ -95,7 +87,7 @@ class MemoryFleet:
     def send_event(self, stack: str, logical_id: str, seconds: float = 30) -> list[Alert]:
         """Run the scan that a change event of a resource starts, wait, and return the alerts."""
         self.wait(1 / 3600)
-        touched = [{"logicalId": logical_id, "at": (datetime.now(UTC) + self._offset).isoformat()}]
+        touched = [{"logicalId": logical_id, "at": datetime.now(UTC).isoformat()}]
         self.scan(stack, touched=touched)
         self.wait(seconds / 3600)
         return self.receive_alerts()
@@ -104,19 +96,6 @@ class MemoryFleet:
         """Send the fleet's request for a stack to the scanner, with more fields."""
         request = {"fleet": "all", "stack": stack, "region": "us-east-1", "source": "cloudformation"}
         self.account.handlers.scan(request | fields, self.account._create_context())
-
-    def _install_clock(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        fleet = self
-
-        class Clock(datetime, metaclass=_ClockType):
-            @classmethod
-            def now(cls, tz: tzinfo | None = None) -> Self:
-                return datetime.now(tz) + fleet._offset  # type: ignore[return-value]
-
-        for name, module in list(sys.modules.items()):
-            is_own = name != __name__ and name.startswith(PACKAGES)
-            if is_own and vars(module).get("datetime") is datetime and "datetime.now(" in getsource(module):
-                monkeypatch.setattr(module, "datetime", Clock)
 
 
 def parse_alert(request: dict[str, Any]) -> Alert:

@@ -28,7 +28,7 @@ class Shops(MemoryFleet):
 
     def __init__(self, account: MemoryAccount, monkeypatch: pytest.MonkeyPatch) -> None:
         super().__init__(account, monkeypatch)
-        # With its real time, the daily scan would fall into a test at some hours of the day.
+        # Otherwise each stack's name decides at which hour its daily scan falls into a test.
         start = datetime.now(UTC).replace(microsecond=0)
         monkeypatch.setattr(
             "driftwarden.findings.schedule._get_day_number",

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import get_default_clients
+from tests.support import clock
 from tests.support.cloudformation.fake import FakeCloudFormation, FakeStack
 from tests.support.handlers.deployed import DeployedHandlers
 from tests.support.memory.memory_aws import ACCOUNT, MemoryAws, build_client_error
@@ -77,7 +78,7 @@ def get_service_stack(name: str) -> str:
 
 
 class MemoryAccount(MemoryAws):
-    """Stacks in a fake CloudFormation, whose resources a test edits through `resources`.
+    """Stacks in a fake CloudFormation, whose resources a test edits through `resources`. It starts the clock.
 
     Attributes:
         resources: The live properties by physical id, in the form of a template. Children are lists of API
@@ -85,6 +86,7 @@ class MemoryAccount(MemoryAws):
     """
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        clock.start()
         super().__init__()
         monkeypatch.setattr("botocore.client.BaseClient._make_api_call", lambda _, *call: self.call(*call))
         monkeypatch.setenv("OWN_READER_ARN", f"arn:aws:iam::{ACCOUNT}:role/driftwarden-own")

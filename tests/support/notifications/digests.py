@@ -6,11 +6,13 @@ import html
 import json
 import os
 import re
+from contextlib import ExitStack
 from datetime import datetime
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
+import time_machine
 
 import send_digest.handler
 from driftwarden.aws.clients import get_default_clients
@@ -41,7 +43,7 @@ def run_digest(
 
     Args:
         account: Has the `objects` of the reports bucket, and receives botocore's requests in `call`.
-        now: Replaces the handler's clock. A recipient gets one digest for each UTC day.
+        now: The time of the invocation. A recipient gets one digest for each UTC day.
         event: Replaces the empty event.
         variables: Further environment variables.
     """
@@ -54,11 +56,11 @@ def run_digest(
             published.append(parse_alert(request))
         return response
 
-    with pytest.MonkeyPatch.context() as patch:
+    with pytest.MonkeyPatch.context() as patch, ExitStack() as stack:
         for name, value in (_build_settings(account.objects, os.environ | variables) | variables).items():
             patch.setenv(name, value)
         if now:
-            patch.setattr(send_digest.handler, "datetime", SimpleNamespace(now=lambda _: now))
+            stack.enter_context(time_machine.travel(now, tick=False))
         patch.setattr(account, "call", record)
         send_digest.handler.handler(event or {}, CONTEXT)
     return published

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
-from unittest.mock import patch
+
+import time_machine
 
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
@@ -76,6 +77,5 @@ def publish_comparison(context: ScanContext, comparison: Comparison) -> PublishR
 
 def publish_when_finished(context: ScanContext, comparison: Comparison) -> PublishResult:
     """Publish a scan's result at the time when its report says that it finished."""
-    with patch.object(alerts, "datetime") as clock:
-        clock.now.return_value = parse_timestamp(comparison.document.finished_at)
+    with time_machine.travel(parse_timestamp(comparison.document.finished_at), tick=False):
         return publish_comparison(context, comparison)

@@ -16,6 +16,7 @@ from driftwarden.cli.lookup import rescan
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.scan.stack import scan_stacks
+from tests.support import clock
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.memory.acceptances import EDITS, drift, list_drift, list_entries, watched
 from tests.support.memory.memory_aws import CALLER
@@ -72,16 +73,13 @@ def alerts(watched: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> list[dict[
 def test_accepted_finding_is_quiet_until_it_is_withdrawn(
     watched: WatchedStack,
     alerts: list[dict[str, Any]],
-    monkeypatch: pytest.MonkeyPatch,
     name: str,
     value: int,
 ) -> None:
-    # The second of an acceptance is part of its id.
-    times = (f"2026-01-01T00:00:0{second}Z" for second in range(2))
-    monkeypatch.setattr("driftwarden.remediation.accept.format_timestamp", lambda _: next(times))
     edit(watched, name, value)
     state = watched.objects.get(STATE)
     for _ in range(2):
+        clock.advance(timedelta(seconds=1))  # The second of an acceptance is part of its id.
         assert (result := accept(watched, name)).status == 0, result.output
         assert (watched.response["exitStatus"], watched.scan(), watched.response["exitStatus"]) == (0, [], 0)
         assert [(item["acceptedBy"], item["reason"]) for item in list_entries(watched)] == [

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from typing import Any
 
 import pytest
@@ -14,8 +14,8 @@ from botocore.exceptions import ClientError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.schedule import is_scan_due
+from tests.support import clock
 from tests.support.cloudformation.account import REGION, Account
-from tests.support.handlers.deployed import SCANNER_CLOCK_USERS
 
 SECRET = "Zq7c41be09d3f5a8x2Lm6Tt0"
 OTHER_QUEUE = "https://sqs.us-east-1.amazonaws.com/123456789012/mail"
@@ -36,13 +36,9 @@ class Shop:
         self.records: list[dict[str, Any]] = []
         self.requests: list[dict[str, Any]] = []
         self.response: dict[str, Any] | Exception = {}
-        self.now = datetime.now(UTC) - timedelta(days=1)
-        original, shop = BaseClient._make_api_call, self
-
-        class Clock(datetime):
-            @classmethod
-            def now(cls, tz: Any = None) -> Any:
-                return shop.now
+        self.now = clock.START
+        clock.freeze(self.now)
+        original = BaseClient._make_api_call
 
         def call(client: Any, operation: str, params: Any) -> Any:
             if operation != "LookupEvents":
@@ -54,10 +50,6 @@ class Shop:
 
         patch.setattr(BaseClient, "_make_api_call", call)
         patch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
-        for module in (*SCANNER_CLOCK_USERS, "tests.support.cloudformation.fake"):
-            patch.setattr(f"{module}.datetime", Clock)
-        for module in ("store", "reader"):
-            patch.setattr(f"driftwarden.scan.snapshots.{module}.datetime", Clock)
         self.postponed: list[Any] = []
         patch.setattr("scan_stack.partial.send_to_queue", lambda *call: self.postponed.append(call[2:]))
         patch.setenv("CHANGES_QUEUE", "changes")
@@ -67,6 +59,7 @@ class Shop:
 
     def wait(self, minutes: int = 1) -> str:
         self.now += timedelta(minutes=minutes)
+        clock.freeze(self.now)
         return format_timestamp(self.now)
 
     def scan(self, **fields: Any) -> list[str]:
