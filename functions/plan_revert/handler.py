@@ -77,8 +77,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     with suggest_known_stacks(environment, stack_id):
         stack = environment.get_revertible_stack(stack_id)
         stack.check_writer_exists()
-        stack.open_store().check_writable(stack.ref)
-        scan = stack.scan()
+        scan = stack.scan_for_revert()
     # The scan fetches only the secrets that it needs, but the requester may have typed any of them.
     if isinstance(scan.scanner.resolver, LiveResolver):
         scan.scanner.resolver.register_stack_secrets(scan.scanner.state)

@@ -28,11 +28,9 @@ from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
 from driftwarden.scan.resource.costly_reads import describe_omitted_reads
 from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.deploys.outdated_values import omit_outdated_values
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import scan_stacks
-from driftwarden.state.deploy_race import rescan_if_deployed
 from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.state.ownership.lookup import FUNCTION_TIMEOUT, OwnershipOptions
 from driftwarden.state.ownership.storage import IndexStorage
@@ -122,8 +120,14 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
     rule_file = loading_rules.result()
     usage = RuleUsage()
     event_history = EventHistory(clients, deadline, partial(_load_marks, snapshots.bucket, event.fleet))
-    settings = replace(
-        _build_settings(event, event_history, snapshots),
+    authors = AuthorCache(partial(_create_author_finder, event, event_history, snapshots))
+    settings = ScanSettings(
+        undeclared=event.undeclared,
+        strict=True,
+        allows_partial_reads=True,
+        compare_snapshot=partial(snapshots.compare, events=event_history),
+        find_author=authors.find,
+        list_members=partial(load_members, snapshots.bucket),
         ignore=rule_file.rules,
         rule_use=usage,
         only=selector,
@@ -131,16 +135,19 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
     )
     rate_limiter = RateLimiter(deadline, share=BACKGROUND_SHARE * event.quota_share)
 
-    def scan_state(state: StackState) -> StackReport:
-        progress.index_notices.extend(_save_resource_index(context, state))
-        (report,) = scan_stacks(
-            [state], clients, settings=settings, redactor=redactor, rate_limiter=rate_limiter
-        )
-        return snapshots.report_integrity(acknowledge_withheld_reads(report))
-
-    # 3. Scan. A deploy during the reads makes the state stale, so the stack is then scanned again.
-    state, report = rescan_if_deployed(state, scan_state(state), store, scan_state)
-    report = _apply_lock_status(event, store, state, report)
+    # 3. Scan.
+    (scan,) = scan_stacks(
+        [state],
+        store,
+        clients,
+        settings=settings,
+        redactor=redactor,
+        rate_limiter=rate_limiter,
+        before_reads=lambda current: progress.index_notices.extend(_save_resource_index(context, current)),
+    )
+    state = scan.state
+    postpone_if_deploying(event, scan.report.during_deployment)
+    report = snapshots.report_integrity(acknowledge_withheld_reads(scan.report))
 
     # 4. Collect what the later steps need to update the history and to alert.
     reverts, warnings = loading_reverts.result()
@@ -171,39 +178,6 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
 def _compute_read_deadline(remaining: timedelta) -> float:
     """Return the monotonic time at which reads stop. They get at least half of the remaining time."""
     return time.monotonic() + max(remaining - _PUBLISH_MARGIN, remaining / 2).total_seconds()
-
-
-def _build_settings(event: ScanEvent, event_history: EventHistory, snapshots: SnapshotStore) -> ScanSettings:
-    """Return a scanner's settings. They use CloudTrail event history only if `attribution` is on."""
-    settings = ScanSettings(
-        undeclared=event.undeclared,
-        strict=True,
-        compare_snapshot=partial(snapshots.compare, events=None),
-        list_members=partial(load_members, snapshots.bucket),
-    )
-    if not event.attribution:
-        return settings
-    authors = AuthorCache(partial(_create_author_finder, event, event_history, snapshots))
-    return replace(
-        settings, compare_snapshot=partial(snapshots.compare, events=event_history), find_author=authors.find
-    )
-
-
-def _apply_lock_status(
-    event: ScanEvent, store: StackSource, state: StackState, report: StackReport
-) -> StackReport:
-    """Return the report with any deploy that is running now, and with an unreadable lock or acceptances.
-
-    Raises:
-        ScanSkipped: A partial scan must wait for the deploy.
-    """
-    lock = store.get_lock_status(event.ref)
-    report = replace(report, during_deployment=report.during_deployment or lock.activity)
-    postpone_if_deploying(event, report.during_deployment)
-    if report.during_deployment:
-        report = omit_outdated_values(report, redactor)
-    problems = (*report.corrupt_objects, state.acceptances_error, lock.problem)
-    return replace(report, corrupt_objects=tuple(filter(None, problems)))
 
 
 def _create_author_finder(

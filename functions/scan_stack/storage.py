@@ -98,8 +98,7 @@ def _prepare_history_update(
 ) -> Callable[[FindingHistory], FindingHistory]:
     """Return the function that applies the scan to a history, and looks up who made the changes."""
     finder = None
-    # An unmanaged resource is found through the record that names its creator.
-    if comparison.author_finder and (context.event.attribution or context.stack.ref.is_placeholder):
+    if comparison.author_finder:
         finder = replace(comparison.author_finder, history=before, now=comparison.document.finished_at)
 
     def update(history: FindingHistory) -> FindingHistory:

@@ -77,6 +77,7 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
     usage = RuleUsage()
     settings = ScanSettings(
         undeclared="drift",
+        allows_partial_reads=True,
         compare_snapshot=partial(rating.select_differences, resources),
         find_author=lambda _, finding: authors.find(finding),
         list_members=partial(load_members, bucket),
@@ -84,7 +85,10 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
         rule_use=usage,
         only=select_resources(event, state),
     )
-    (report,) = scan_stacks([state], clients, settings=settings, redactor=redactor, rate_limiter=rate_limiter)
+    (scan,) = scan_stacks(
+        [state], None, clients, settings=settings, redactor=redactor, rate_limiter=rate_limiter
+    )
+    report = scan.report
 
     # 3. Drop those that are gone, imported or too many.
     surplus = rating.list_surplus(resources, report)

@@ -65,7 +65,6 @@ def _build_settings(
         scan_interval_minutes=compute_scan_interval(table),
         has_gate=table.revert,
         revert_sources=list(table.revert_kinds),
-        attribution=True,
         security_hub=table.security_hub,
         event_bus=table.event_bus,
         chat_topic_arn=get_chat_topic_arn(defaults),

@@ -198,9 +198,10 @@ class SmokeRun:
     def _check_same_scan(self) -> Result:
         self._find_edits()
         ref = self._identify_stack(self.names.sample).ref
-        state = open_source(ref.source, self.clients).load(ref)
-        (own,) = scan_stacks([state], self.clients, settings=ScanSettings(strict=True, undeclared="drift"))
-        return deployment_checks.check_same_scan(self._scan(self.names.sample), own)
+        source = open_source(ref.source, self.clients)
+        settings = ScanSettings(strict=True, undeclared="drift", allows_partial_reads=True)
+        (own,) = scan_stacks([source.load(ref)], source, self.clients, settings=settings)
+        return deployment_checks.check_same_scan(self._scan(self.names.sample), own.report)
 
     def _check_author(self) -> Result:
         code_hash = self._upload_code()

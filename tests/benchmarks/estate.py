@@ -239,7 +239,7 @@ class Region:
             "executionInput": {"scheduledTime": format_timestamp(self.now)} if is_scheduled else {},
             "fleet": {"name": "all", "regions": [REGION]},
             "undeclared": "drift",
-            "connections": {"attribution": True, "changesQueue": "changes", "alertsQueue": "alerts"},
+            "connections": {"changesQueue": "changes", "alertsQueue": "alerts"},
         }
         regions = self._read_lines(invoke(self._handlers.coordinate, event | {"step": "discover"})["regions"])
         requests = [item for region in regions for item in self._read_lines(region["key"])]

@@ -15,7 +15,6 @@ import pytest
 
 from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, INTERACTIVE_SHARE
-from driftwarden.scan.stack import scan_stacks
 from infra.config.cron import compute_max_interval
 from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
 from infra.scanner.schedule import compute_window_minutes, stagger_schedule
@@ -24,6 +23,7 @@ from tests.benchmarks.account_model import AccountModel, Usage
 from tests.benchmarks.history import append_history
 from tests.benchmarks.mixed_stack import DelayedClients, build, create_log_group
 from tests.support.scan.lower_bound import Requests
+from tests.support.scan.states import scan_states
 
 STACKS: Final = 100
 SEEDS: Final = range(10)
@@ -57,7 +57,7 @@ def requests() -> dict[str, Requests]:
     with Emulator(enforce_iam=False) as emulator, emulator.as_environment():
         for name, resources in MIXES.items():
             clients = DelayedClients(0)
-            (report,) = scan_stacks([build(emulator.client, mix=[resources])], clients)
+            (report,) = scan_states([build(emulator.client, mix=[resources])], clients)
             assert {item.outcome for item in report.resources} == {Outcome.CLEAN}
             counted[name] = clients.requests
     return counted

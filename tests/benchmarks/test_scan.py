@@ -10,10 +10,10 @@ import pytest
 
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, StackState
-from driftwarden.scan.stack import scan_stacks
 from scripts.emulator.server import Emulator
 from tests.benchmarks.mixed_stack import DelayedClients, build
 from tests.support.scan.lower_bound import DurationLowerBound, measure_cpu_per_call, record_result
+from tests.support.scan.states import scan_states
 
 
 @pytest.fixture(scope="module")
@@ -31,7 +31,7 @@ def test_scan_of_300_resources(
     def run() -> list[StackReport]:
         nonlocal clients
         clients = DelayedClients(milliseconds / 1000)
-        return scan_stacks([stack], clients)
+        return scan_states([stack], clients)
 
     (report,) = benchmark.pedantic(run, rounds=3, iterations=1)
     assert [f for f in report.resources if f.outcome is not Outcome.CLEAN] == []

@@ -23,13 +23,13 @@ from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.store import SnapshotStore
-from driftwarden.scan.stack import scan_stacks
 from driftwarden.secrets.by_value.redact import Redactor
 from scan_stack import alerts, sinks, storage
 from scan_stack.comparison import Comparison
 from scripts.emulator.server import ACCOUNT, Emulator
 from tests.benchmarks.mixed_stack import DelayedClients, build
 from tests.support.notifications.publishing import create_listed_context, publish_comparison
+from tests.support.scan.states import scan_states
 
 DELAY: Final = 0.04
 TARGET_OVERHEAD: Final = "5 % at the most"
@@ -106,7 +106,7 @@ def test_overhead_of_a_scan_without_alerts(
             monkeypatch.setattr("driftwarden.aws.clients._default_clients", {None: clients})
             bucket = ReportBucket(clients, "reports")
             snapshots = SnapshotStore(clients, bucket, None)
-            (report,) = scan_stacks(
+            (report,) = scan_states(
                 [state], clients, redactor=redactor, settings=ScanSettings(compare_snapshot=snapshots.compare)
             )
             now = datetime.now(UTC) + later
@@ -116,9 +116,7 @@ def test_overhead_of_a_scan_without_alerts(
                 finished=now,
                 redactor=redactor,
             )
-            context = create_listed_context(
-                document, topic, attribution=True, event_bus="default", chat_topic_arn=topic
-            )
+            context = create_listed_context(document, topic, event_bus="default", chat_topic_arn=topic)
             finder = AuthorFinder(
                 state=state,
                 events=EventHistory(clients),

@@ -27,9 +27,10 @@ from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import rescan_resource, scan_stacks
+from driftwarden.scan.stack import rescan_resource
 from driftwarden.secrets import OfflineResolver
 from driftwarden.secrets.output.declaration_hashes import hash_value
+from tests.support.scan.states import scan_states
 
 REF = StackRef("Shop", "eu-west-1")
 
@@ -104,7 +105,7 @@ def scan_offline(
         patch("driftwarden.scan.resource.scanner.find_parent_type", return_value=None),
         patch("driftwarden.scan.resource.jobs.plan_batch_requests", return_value=[]),
     ):
-        return scan_stacks(states, clients, settings=ScanSettings(ignore=parse_rules(rules), **settings))
+        return scan_states(states, clients, settings=ScanSettings(ignore=parse_rules(rules), **settings))
 
 
 def rescan_offline(

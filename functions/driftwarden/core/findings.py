@@ -210,7 +210,6 @@ class ResourceResult:
             `drift --json` needs them, so they are not stored.
         unknown_paths: The paths whose expected value is unknown. Not redacted, and not stored.
         hashed_paths: Likewise, the unknown and secret paths that the snapshot compares by hash.
-        outdated_paths: Likewise, the findings whose live value the last stable scan found correct.
         withheld_paths: Likewise, the denied reads that the default role lacks on purpose. `()` is all.
     """
 
@@ -228,7 +227,6 @@ class ResourceResult:
     lists: Mapping[Path, tuple[Redacted, Redacted]] = field(default_factory=dict, compare=False, repr=False)
     unknown_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
     hashed_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
-    outdated_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
     withheld_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
 
     def list_gaps(self, cause: GapCause) -> list[Gap]:

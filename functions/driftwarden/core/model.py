@@ -362,6 +362,11 @@ class StackState:
     deployment_started_at: str = ""
     deployment_role: str = ""
 
+    @property
+    def is_deploying(self) -> bool:
+        """Whether a CloudFormation deploy was running when the state was loaded."""
+        return not (self.is_stable or self.failed_operation)
+
 
 @dataclass(frozen=True, slots=True)
 class LiveResource:

@@ -26,7 +26,6 @@ class ScannerSettings(JsonModel):
         owner: Owner to use if the stack has no tag with the key `owner_tag`.
         scan_interval_minutes: Longest time between two scheduled scans or runs; 0 if unknown.
         has_gate: Whether the approval gate reverts the stacks that have one of `revert_sources`.
-        attribution: Whether to look up authors in CloudTrail event history. Every deployment sets it.
         urgent_topic_arn: ARN of the topic for pagers. It may have no subscriber.
         alerts_queue: Name of the queue that makes the coordinator send a fleet's alerts between runs.
     """
@@ -44,7 +43,6 @@ class ScannerSettings(JsonModel):
     scan_interval_minutes: int = Field(default=0, ge=0)
     has_gate: bool = False
     revert_sources: list[Source] = Field(default=list(SourceKind))
-    attribution: bool = False
     changes_queue: str | None = None
     security_hub: bool = False
     event_bus: str | None = None

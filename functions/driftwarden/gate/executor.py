@@ -82,10 +82,9 @@ class PlanExecutor:
         plan = self.plan
         if previous_results:
             self.stack.check_unlocked()
-        self.stack.open_store().check_writable(self.stack.ref)
 
         scope = plan.plan.scope or PlanScope()
-        scan = limit_scan(self.stack.scan(), scope)
+        scan = limit_scan(self.stack.scan_for_revert(), scope)
         full_plan = self.stack.create_plan(scan)
         current = limit_plan(full_plan, scope)
         if current.account != plan.plan.account:

@@ -24,7 +24,7 @@ from driftwarden.reports.display import format_location
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.scan.settings import ScanSettings, SnapshotComparer
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import StackScanDetails, scan_with_details
+from driftwarden.scan.stack import StackScanDetails, scan_stacks
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation
 from driftwarden.state.bucket import find_bucket
@@ -80,10 +80,24 @@ class RevertibleStack:
         clients = self._get_clients()
         store = self._create_store(clients)
         settings = self._build_scan_settings(store)
-        (scan_result,) = scan_with_details(
-            [store.load(self.ref)], clients, settings=settings, redactor=self.redactor
+        (scan_result,) = scan_stacks(
+            [store.load(self.ref)], store, clients, settings=settings, redactor=self.redactor
         )
         return scan_result
+
+    def scan_for_revert(self) -> StackScanDetails:
+        """Scan like `scan`, but refuse a stack that allows no revert before or after the reads.
+
+        Raises:
+            LockHeld: The stack is being deployed.
+            StateConflict: Its last deploy has failed.
+        """
+        store = self.open_store()
+        store.check_writable(self.ref)
+        scan = self.scan()
+        if scan.report.during_deployment or not scan.state.is_stable:
+            store.check_writable(self.ref, scan.state.origin.etag)
+        return scan
 
     def open_store(self) -> StackSource:
         """Return the source that contains the stack."""
@@ -167,6 +181,7 @@ class RevertibleStack:
         return ScanSettings(
             undeclared=self.undeclared,
             strict=True,
+            keeps_details=True,
             compare_snapshot=self.compare_snapshot,
             ignore=store.control.load_rule_file().require_known().rules,
         )

@@ -48,7 +48,7 @@ from driftwarden.scan.resource.jobs import ProgressCallback
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import StackScanDetails, scan_with_details
+from driftwarden.scan.stack import StackScanDetails, scan_stacks
 from driftwarden.secrets import (
     MASK,
     LiveResolver,
@@ -111,13 +111,14 @@ def check_deployment(
     """
     for new in roots.values():
         register_no_echo(new.template, new.parameters, redactor)
-    scans = scan_with_details(states, clients, settings=settings, progress=progress, redactor=redactor)
+    settings = replace(settings, keeps_details=True, allows_partial_reads=False)
+    scans = scan_stacks(states, source, clients, settings=settings, progress=progress, redactor=redactor)
 
     secrets = LiveResolver(clients, redactor)
     deployment = PlannedDeploy(
         access=AccountAccess(source=source, clients=clients, secrets=secrets, reasons=UnknownReasons()),
         roots=roots,
-        states={state.ref: state for state in states},
+        states={scan.state.ref: scan.state for scan in scans},
         live={scan.report.ref: _get_live_properties(scan) for scan in scans},
     )
     # Every stack is evaluated before any output is built, because one can reveal another's secret.
@@ -149,7 +150,7 @@ def _build_result(stack: _EvaluatedStack, deployment: PlannedDeploy) -> StackPre
     because its type is unsupported, it is only a warning.
     """
     scan = stack.scan
-    problems = list(_iter_stack_problems(scan.scanner.state, deployment.access.source))
+    problems = list(_iter_stack_problems(scan, deployment.access.source))
     warnings = list(scan.report.warnings)
     for resource in _list_uncompared(scan):
         change = stack.changes.get(resource.logical_id)
@@ -193,14 +194,13 @@ def _register_secrets(scan: StackScanDetails, changes: Mapping[str, ResourceChan
             register_live_secrets(result.live, record, baseline)
 
 
-def _iter_stack_problems(state: StackState, source: StackSource) -> Iterator[str]:
+def _iter_stack_problems(scan: StackScanDetails, source: StackSource) -> Iterator[str]:
+    state = scan.state
     if state.acceptances_error:
         yield f"Accepted values were not checked: {state.acceptances_error}"
     try:
-        if activity := source.get_lock_status(state.ref).activity:
+        if activity := scan.report.during_deployment:
             yield f"The stack is being changed ({activity}). Check again when that has finished."
-        elif source.is_stale(state):
-            yield "The stack was deployed during the check. Check again."
         elif any(record.unsettled for record in state.records.values()):
             yield _UNFINISHED
         elif state.records:

@@ -26,7 +26,7 @@ from driftwarden.core.model import Path, Severity, StateOrigin
 _ALIASES: Final = {"resource_type": "type"}
 _NOT_STORED: Final = {
     Finding: {"evidence"},
-    ResourceResult: {"hashed_paths", "lists", "outdated_paths", "unknown_paths", "withheld_paths"},
+    ResourceResult: {"hashed_paths", "lists", "unknown_paths", "withheld_paths"},
 }
 
 

@@ -31,6 +31,8 @@ class ScanSettings:
             although the template has another.
         removes_additions: Whether the caller removes additions. A list that holds them is then not drift.
         includes_unsettled: Whether a difference in an unsettled property is a finding instead of a gap.
+        keeps_details: Whether the caller also uses the values that did not change, as a revert does. The scan
+            then keeps them, and also fetches the secrets at write-only paths.
         records_decisions: Whether results keep what `scan/decisions.py` needs to explain each value.
         allows_partial_reads: Whether a resource is compared although a secondary call was denied. Never set
             it for a revert, because a request can replace the values that were not read.
@@ -47,6 +49,7 @@ class ScanSettings:
     follows_cdkd: bool = False
     removes_additions: bool = False
     includes_unsettled: bool = False
+    keeps_details: bool = False
     records_decisions: bool = False
     allows_partial_reads: bool = False
     omits_costly_reads: bool = False

@@ -3,10 +3,11 @@
 1. Read each resource and compare it with its expected values (`scan_resources`).
 2. Add the changes since the snapshot that earlier scans stored, and check function code
    (`_finish_comparison`).
-3. Collect the secrets of all stacks, apply the rules, and redact the findings (`_build_reports`).
+3. Ask the stack's source about deploys. If one changed the state meanwhile, load it and repeat step 1:
+   only the new state says which of the new values are correct, and which are secret.
+4. Apply the rules, and redact the findings with the secrets of all stacks (`_evaluate_stack`).
 
-`scan_stacks` and `BatchScan` return only reports. `scan_with_details`, `scan_single_resource` and
-`rescan_resource` return unredacted results, for callers that revert, accept or explain a change.
+`BatchScan` runs these steps, and `scan_stacks` is its short form. No other code builds the report of a scan.
 """
 
 from __future__ import annotations
@@ -18,10 +19,11 @@ from functools import partial
 from typing import Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.findings import StackReport
-from driftwarden.core.model import Outcome, ResourceState, StackState
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.errors import StateError
+from driftwarden.core.findings import ResourceResult, StackReport
+from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, SourceKind, StackRef, StackState
 from driftwarden.core.rules.ignore_rules import RuleUsage
-from driftwarden.core.selector import ResourceSelector
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.read.quotas import RateLimiter
@@ -30,15 +32,24 @@ from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
 from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import read_other_sources, register_unneeded_secrets
-from driftwarden.scan.resource.unread_secrets import UNREAD_SECRETS_WARNING, mask_unread_secrets
+from driftwarden.scan.resource.unread_secrets import (
+    UNREAD_SECRETS_WARNING,
+    mask_possible_secrets,
+    mask_unread_secrets,
+)
 from driftwarden.scan.resource.unsettled import exclude_unsettled
 from driftwarden.scan.scanner_factory import create_scanners
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.deploys.failed_stacks import exclude_failure_effects, has_uncertain_values
+from driftwarden.scan.snapshots.deploys.outdated_values import omit_outdated_values
 from driftwarden.secrets import LiveResolver, Redactor
+from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
+from driftwarden.state.lock import LockStatus
+from driftwarden.state.source import StackSource
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
-
+_MAX_RESCANS: Final = 3
+_DEPLOYED_REPEATEDLY: Final = LockStatus(activity="it was deployed during every scan attempt")
 
 PreviewCallback: TypeAlias = Callable[[StackReport], None]
 """Called with a stack's provisional report, while other stacks are still being read.
@@ -51,33 +62,57 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackScanDetails:
-    """A stack's report, with the scan result of every resource that was read."""
+    """A stack's redacted report, with the scan result of each resource. The results contain secrets."""
 
     scanner: ResourceScanner
     settings: ScanSettings = field(default_factory=ScanSettings)
     results: tuple[ResourceScanResult, ...]
     report: StackReport
 
+    @property
+    def state(self) -> StackState:
+        """The state that was compared. After a deploy, it is newer than the one that the caller loaded."""
+        return self.scanner.state
+
+
+@dataclass(slots=True)
+class _ComparedStack:
+    """The latest comparison of a stack.
+
+    Attributes:
+        lock: What was changing the stack after the reads.
+        error: Why it is unknown whether the state was current. The results must then not be shown.
+    """
+
+    scanner: ResourceScanner
+    results: list[ResourceScanResult]
+    lock: LockStatus = field(default_factory=LockStatus)
+    error: StateError | None = None
+
 
 class BatchScan:
     """A scan of stacks whose reports are redacted together, because one can contain another's secret.
 
-    Call `compare` for each group of stacks, and then `build_reports`. See `scan_stacks` for the arguments.
+    Call `compare` for each group of stacks, and then `build_reports` or `build_details`. See `scan_stacks`
+    for the arguments.
     """
 
     def __init__(
         self,
+        source: StackSource | None,
         clients: Clients,
         settings: ScanSettings,
         redactor: Redactor | None,
         rate_limiter: RateLimiter | None,
+        before_reads: Callable[[StackState], None] | None = None,
     ) -> None:
+        self._source = source
         self._clients = clients
-        self._settings = replace(settings, allows_partial_reads=True)
-        self._resolver = LiveResolver(clients, redactor)
+        self._settings = settings
+        self._resolver = self._create_resolver(redactor)
         self._rate_limiter = rate_limiter
-        self._scanners: list[ResourceScanner] = []
-        self._results: list[list[ResourceScanResult]] = []
+        self._before_reads = before_reads
+        self._stacks: list[_ComparedStack] = []
 
     def compare(
         self,
@@ -86,69 +121,154 @@ class BatchScan:
         preview: PreviewCallback | None = None,
     ) -> None:
         """Read and compare stacks concurrently. `preview` is called for each as soon as it is done."""
+        self._stacks += self._compare(states, progress, preview)
+
+    def build_reports(self) -> list[StackReport]:
+        """Return a redacted report for each stack, in the order in which `compare` received them.
+
+        A stack that cannot be loaded again after a deploy is reported as not compared.
+        """
+        # A report without differences has no live values, so it needs no requests to the source.
+        self._follow_deploys([stack for stack in self._stacks if _has_differences(stack.results)])
+        reports = []
+        for stack, scan in zip(self._stacks, self._evaluate(), strict=True):
+            if stack.error:
+                ref = scan.report.ref
+                reports.append(build_unreadable_report(ref, str(stack.error), self._resolver.redactor))
+            else:
+                reports.append(scan.report)
+        return reports
+
+    def build_details(self) -> list[StackScanDetails]:
+        """Return each stack's report with its results. Raises StateError like `scan_stacks`."""
+        self._follow_deploys(self._stacks)
+        for stack in self._stacks:
+            if stack.error:
+                raise stack.error
+        return self._evaluate()
+
+    def _create_resolver(self, redactor: Redactor | None) -> LiveResolver:
+        return LiveResolver(self._clients, redactor, for_writes=self._settings.keeps_details)
+
+    def _compare(
+        self,
+        states: Sequence[StackState],
+        progress: ProgressCallback | None = None,
+        preview: PreviewCallback | None = None,
+    ) -> list[_ComparedStack]:
         settings = self._settings
+        if self._before_reads:
+            for state in states:
+                self._before_reads(state)
         scanners = create_scanners(states, self._clients, self._resolver, settings, self._rate_limiter)
         # `detect_drift` drops unchanged live values to save memory, but a snapshot needs them.
         scan_one = ResourceScanner.detect_drift
-        if settings.compare_snapshot:
+        if settings.keeps_details or settings.compare_snapshot:
             scan_one = ResourceScanner.scan_resource
 
-        if preview:
-            compared: list[list[ResourceScanResult]] = [[] for _ in scanners]
-
-            def preview_stack(number: int, results: list[ResourceScanResult]) -> None:
-                scanner = scanners[number]
-                compared[number] = _finish_comparison([scanner], [results], self._resolver, settings)[0]
-                # A new RuleUsage, so that only the final report records which rules matched.
-                preview(_evaluate_stack(scanner, compared[number], settings, RuleUsage()).report)
-
-            scan_resources(scanners, scan_one, progress, settings.only, preview_stack)
-        else:
+        if preview is None:
             found = scan_resources(scanners, scan_one, progress, settings.only)
-            compared = _finish_comparison(scanners, found, self._resolver, settings)
-        self._scanners += scanners
-        self._results += compared
+            return _finish_comparison(scanners, found, self._resolver, settings)
 
-    def build_reports(self) -> list[StackReport]:
-        """Return a redacted report for each stack, in the order in which `compare` received them."""
-        stacks = _build_reports(self._scanners, self._results, self._resolver, self._settings)
-        return [stack.report for stack in stacks]
+        compared = [_ComparedStack(scanner, []) for scanner in scanners]
+
+        def preview_stack(number: int, results: list[ResourceScanResult]) -> None:
+            (compared[number],) = _finish_comparison([scanners[number]], [results], self._resolver, settings)
+            # A new RuleUsage, so that only the final report records which rules matched.
+            preview(_evaluate_stack(compared[number], settings, RuleUsage()).report)
+
+        scan_resources(scanners, scan_one, progress, settings.only, preview_stack)
+        return compared
+
+    def _follow_deploys(self, stacks: Sequence[_ComparedStack]) -> None:
+        """Compare the stacks again that were deployed during their reads, until their states are current."""
+        deployed = self._find_deployed(stacks)
+        for _ in range(_MAX_RESCANS):
+            if not deployed:
+                return
+            # A deploy can come with a new value of a secret that the resolver has cached.
+            self._resolver = self._create_resolver(self._resolver.redactor)
+            for stack, state in deployed:
+                (newer,) = self._compare([state])
+                stack.scanner = newer.scanner
+                stack.results = newer.results
+            deployed = self._find_deployed([stack for stack, _ in deployed])
+
+        for stack, _ in deployed:
+            stack.lock = _DEPLOYED_REPEATEDLY
+            mask_possible_secrets(stack.results, {MIN_SECRET_LENGTH}, self._resolver.redactor)
+
+    def _find_deployed(self, stacks: Sequence[_ComparedStack]) -> list[tuple[_ComparedStack, StackState]]:
+        """Return the stacks whose state has changed, each with its new state."""
+        if self._source is None:
+            return []
+        states = map_concurrently(partial(_reload_if_deployed, self._source), stacks)
+        return [(stack, state) for stack, state in zip(stacks, states, strict=True) if state]
+
+    def _evaluate(self) -> list[StackScanDetails]:
+        """Collect the remaining secrets of all stacks, and only then create the findings."""
+        scanners = [stack.scanner for stack in self._stacks]
+        _collect_secrets(scanners, [stack.results for stack in self._stacks], self._resolver, self._settings)
+        usage = self._settings.rule_use or RuleUsage()
+        scans = [_evaluate_stack(stack, self._settings, usage) for stack in self._stacks]
+        for scan in scans:
+            _log_outcomes(scan.report.ref.name, scan.results)
+        return scans
 
 
 def scan_stacks(
     states: Sequence[StackState],
+    source: StackSource | None,
     clients: Clients,
     *,
-    settings: ScanSettings | None = None,
+    settings: ScanSettings,
     progress: ProgressCallback | None = None,
     redactor: Redactor | None = None,
     rate_limiter: RateLimiter | None = None,
-) -> list[StackReport]:
-    """Compare the resources of each stack with AWS.
+    before_reads: Callable[[StackState], None] | None = None,
+) -> list[StackScanDetails]:
+    """Compare the resources of each stack with AWS. A stack that is deployed meanwhile is scanned again.
 
     Args:
         states: The stacks to scan.
+        source: Where the states were loaded from. Only the resources in no stack have none.
         clients: Clients for the stacks' account.
         settings: Selection and ignore rules.
         progress: Called with (finished, total) after each resource.
         redactor: Collects the secrets that the scan resolves.
         rate_limiter: Shared with other scans in the same account.
+        before_reads: Called with each state before its resources are read, also with one from a new deploy.
 
     Returns:
-        One redacted report per state, in order. A failed read marks only that resource as `notCompared`.
+        One entry per state, in order. A failed read marks only that resource as `notCompared`.
 
     Raises:
         ConfigurationError: The credentials do not work.
+        StateError: A stack could not be checked for a deploy, or could not be loaded after one.
     """
-    scan = BatchScan(clients, settings or ScanSettings(), redactor, rate_limiter)
+    scan = BatchScan(source, clients, settings, redactor, rate_limiter, before_reads)
     scan.compare(states, progress)
-    return scan.build_reports()
+    return scan.build_details()
+
+
+def build_unreadable_report(ref: StackRef, reason: str, redactor: Redactor) -> StackReport:
+    """Return a report that lists a stack as not compared, so that no output format shows it as clean."""
+    resource = ResourceResult(
+        logical_id="(state record)",
+        resource_type="",
+        outcome=Outcome.NOT_COMPARED,
+        cause=NotComparedCause.UNREADABLE_MAP,
+        reason=reason,
+    )
+    return StackReport(ref=ref, resources=(redactor.redact_resource(resource),))
 
 
 def rescan_resource(
     scanner: ResourceScanner, record: ResourceState, settings: ScanSettings
 ) -> ResourceScanResult:
     """Read one resource directly, and compare it as a scan of its stack does.
+
+    This is for an accept or a revert that holds the stack's lock. It keeps the state that was approved.
 
     Args:
         scanner: The scanner of the resource's stack.
@@ -167,45 +287,23 @@ def rescan_resource(
     return _create_evaluator(scanner, settings, RuleUsage()).evaluate(result)
 
 
-def scan_with_details(
-    states: Sequence[StackState],
-    clients: Clients,
-    *,
-    settings: ScanSettings | None = None,
-    progress: ProgressCallback | None = None,
-    redactor: Redactor | None = None,
-) -> list[StackScanDetails]:
-    """Scan like `scan_stacks`, with the same arguments, and keep the data that remediation needs.
-
-    Returns:
-        One entry per state, in order. Its `report` is redacted, but its `results` contain secrets.
-
-    Raises:
-        ConfigurationError: The credentials do not work.
-    """
-    settings = settings or ScanSettings()
-    resolver = LiveResolver(clients, redactor, for_writes=True)
-    scanners = create_scanners(states, clients, resolver, settings)
-    found = scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
-    compared = _finish_comparison(scanners, found, resolver, settings)
-    return _build_reports(scanners, compared, resolver, settings)
+def _reload_if_deployed(source: StackSource, stack: _ComparedStack) -> StackState | None:
+    """Set the stack's `lock` or `error`, and return its new state if it must be compared again."""
+    state = stack.scanner.state
+    try:
+        # Check the lock first: a deploy writes its state before it releases the lock.
+        stack.lock = source.get_lock_status(state.ref)
+        # cdkd writes its state after each resource, so until it ends, every new state would be stale too.
+        is_being_written = source.kind is SourceKind.CDKD and stack.lock.is_deploy
+        if not is_being_written and source.is_stale(state):
+            return source.load(state.ref)
+    except StateError as error:
+        stack.error = error
+    return None
 
 
-def scan_single_resource(
-    state: StackState, record: ResourceState, clients: Clients, *, settings: ScanSettings, redactor: Redactor
-) -> StackScanDetails:
-    """Scan one resource as a full scan does, and record the decision about each value.
-
-    Args:
-        state: The resource's stack.
-        record: The resource to scan.
-        clients: Clients for the stack's account.
-        settings: Scan settings. Their resource selection is replaced.
-        redactor: Collects the secrets that the scan resolves.
-    """
-    only = ResourceSelector(paths={record.logical_id: ()})
-    settings = replace(settings, only=only, records_decisions=True, allows_partial_reads=True)
-    return scan_with_details([state], clients, settings=settings, redactor=redactor)[0]
+def _has_differences(results: Iterable[ResourceScanResult]) -> bool:
+    return any(result.differences for result in results)
 
 
 def _finish_comparison(
@@ -213,7 +311,7 @@ def _finish_comparison(
     found: Sequence[Sequence[ResourceScanResult]],
     resolver: LiveResolver,
     settings: ScanSettings,
-) -> list[list[ResourceScanResult]]:
+) -> list[_ComparedStack]:
     """Compare the stacks with their snapshots, and the code of their functions with the templates."""
     for scanner in scanners:
         # Fetch the secrets that a comparison needs, and the others only if a result could show one.
@@ -223,7 +321,10 @@ def _finish_comparison(
         _compare_with_snapshot(scanner, results, settings)
         for scanner, results in zip(scanners, found, strict=True)
     ]
-    return [_verify_results(scanner, results) for scanner, results in zip(scanners, found, strict=True)]
+    return [
+        _ComparedStack(scanner, _verify_results(scanner, results))
+        for scanner, results in zip(scanners, found, strict=True)
+    ]
 
 
 def _verify_results(
@@ -236,24 +337,16 @@ def _verify_results(
     return [exclude_failure_effects(scanner, result) for result in verify_code(scanner, results, earlier={})]
 
 
-def _build_reports(
+def _collect_secrets(
     scanners: Sequence[ResourceScanner],
     found: Sequence[Sequence[ResourceScanResult]],
     resolver: LiveResolver,
     settings: ScanSettings,
-) -> list[StackScanDetails]:
-    """Collect the remaining secrets of all stacks, and only then create the findings."""
+) -> None:
+    """Register the secrets that no comparison needed, but of which a finding can have a copy."""
     register_unneeded_secrets(resolver, scanners, found)
     for scanner, results in zip(scanners, found, strict=True):
         read_other_sources(scanner, settings.only, results)
-    usage = settings.rule_use or RuleUsage()
-    stacks = [
-        _evaluate_stack(scanner, results, settings, usage)
-        for scanner, results in zip(scanners, found, strict=True)
-    ]
-    for stack in stacks:
-        _log_outcomes(stack.report.ref.name, stack.results)
-    return stacks
 
 
 def _compare_with_snapshot(
@@ -288,10 +381,10 @@ def _create_evaluator(scanner: ResourceScanner, settings: ScanSettings, usage: R
     return StackEvaluator(scanner, settings.ignore, settings.only, usage, find_author)
 
 
-def _evaluate_stack(
-    scanner: ResourceScanner, found: Sequence[ResourceScanResult], settings: ScanSettings, usage: RuleUsage
-) -> StackScanDetails:
+def _evaluate_stack(stack: _ComparedStack, settings: ScanSettings, usage: RuleUsage) -> StackScanDetails:
     """Rate a stack's differences, apply the rules, and build its redacted report."""
+    scanner = stack.scanner
+    found = stack.results
     state = scanner.state
     only = settings.only
     redactor = scanner.resolver.redactor
@@ -299,14 +392,21 @@ def _evaluate_stack(
     masks_more = mask_unread_secrets(state, found, redactor)
 
     included = found
+    is_unsettled = _is_unsettled(state, found, strict=settings.strict)
+    if _has_outdated_values(stack) and not settings.follows_cdkd:
+        included = list(map(omit_outdated_values, found))
+        is_unsettled = True
     if not settings.includes_unsettled:
         # A failed cdkd update may have changed these properties, so list them as not compared.
-        included = [exclude_unsettled(result, strict=settings.strict) for result in found]
+        included = [exclude_unsettled(result, strict=settings.strict) for result in included]
     results = tuple(map(evaluator.evaluate, included))
     unread = [evaluator.evaluate(r) for r in _iter_unread(state) if only.includes(r.record.logical_id)]
     ordered = sorted((*results, *unread), key=lambda result: result.record.logical_id)
+    findings = tuple(finding for result in ordered for finding in result.findings)
 
     warnings = list(state.warnings)
+    if stack.lock.activity and not all(finding.suppression for finding in findings):
+        warnings.append(f"the differences may be caused by a deploy: {stack.lock.activity}")
     if only:
         warnings.append(PARTIAL_SCAN_WARNING)
     if masks_more:
@@ -315,14 +415,22 @@ def _evaluate_stack(
 
     report = StackReport(
         ref=state.ref,
-        findings=tuple(finding for result in ordered for finding in result.findings),
+        findings=findings,
         resources=tuple(redactor.redact_resource(result.resource) for result in ordered),
         policy=settings.policy,
         origin=state.origin,
-        is_unsettled=_is_unsettled(state, found, strict=settings.strict),
+        is_unsettled=is_unsettled,
+        during_deployment=stack.lock.activity,
+        corrupt_objects=tuple(filter(None, (state.acceptances_error, stack.lock.problem))),
         warnings=tuple(map(redactor.redact_text, warnings)),
     )
     return StackScanDetails(scanner=scanner, settings=settings, results=results, report=report)
+
+
+def _has_outdated_values(stack: _ComparedStack) -> bool:
+    """Return whether a running deploy has yet to update a value that was correct before it."""
+    is_deploying = stack.lock.is_deploy or stack.scanner.state.is_deploying
+    return is_deploying and any(result.outdated_paths for result in stack.results)
 
 
 def _iter_unread(state: StackState) -> Iterable[ResourceScanResult]:

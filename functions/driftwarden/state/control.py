@@ -141,7 +141,8 @@ class ControlStore:
 
         operation = lock.body.describe_revert() or lock.body.operation
         if isinstance(operation, str):
-            return LockStatus(activity=f"the stack is locked for {operation}")
+            is_own = lock.body.operation in tuple(LockOperation)
+            return LockStatus(activity=f"the stack is locked for {operation}", is_own=is_own)
         return LockStatus(activity="the stack is locked")
 
     def lock(self, ref: StackRef, operation: LockOperation, plan_id: str = "") -> StackLock:

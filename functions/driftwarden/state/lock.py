@@ -71,10 +71,18 @@ class StoredLock:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LockStatus:
-    """Describes a held lock (`activity`, as in "the stack is locked for deploy") or a corrupt one."""
+    """Describes a held lock (`activity`, as in "the stack is locked for deploy") or a corrupt one.
+
+    `is_own` is set if Driftwarden holds the lock, for an accept or a revert.
+    """
 
     activity: str = ""
     problem: str = ""
+    is_own: bool = False
+
+    @property
+    def is_deploy(self) -> bool:
+        return bool(self.activity) and not self.is_own
 
 
 def read_lock(bucket: StateBucket, key: str) -> StoredLock | None:

@@ -224,7 +224,6 @@ def test_global_service_is_marked_in_the_region_that_logs_it(
 
 
 def test_scan_reads_only_the_history_in_which_a_run_saw_a_write(fleet: EventFleet) -> None:
-    fleet.event_overrides["connections"] = {"attribution": True}
     assert not fleet.is_scanned(3)
     fleet.edit()
     request = {"queueUrl": fleet.queue, "attributes": {"VisibilityTimeout": "120"}}

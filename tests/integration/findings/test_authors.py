@@ -55,7 +55,7 @@ class Shop:
             "Api", Function=("AWS::Lambda::Function", "api", {"Environment": {"Variables": {"GIT_SHA": "0"}}})
         )
         self.fleet = MemoryFleet(self.account, monkeypatch)
-        self.fleet.fields = {"connections": {"attribution": True, "hasGate": True}}
+        self.fleet.fields = {"connections": {"hasGate": True}}
         self._records: list[tuple[datetime, Record]] = []
         self._call = self.account.call
         monkeypatch.setattr(self.account, "call", self._intercept)

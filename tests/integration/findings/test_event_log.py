@@ -88,7 +88,6 @@ def test_author_that_cloudtrail_names_later_is_logged(
     author = Author(
         state=AuthorState.UNCONFIRMED, identities=(Writer(person="bob", event="Set", certainty="exact"),)
     )
-    monkeypatch.setenv("ATTRIBUTION", "true")
     monkeypatch.setattr(AuthorFinder, "find", lambda *_: author)
     scan_edits(stack, "Queue", 90, 90)
     assert [(item["event"], item.get("actor")) for item in read_log(stack)] == [

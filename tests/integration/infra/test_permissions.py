@@ -185,7 +185,6 @@ def test_each_scanner_of_this_account_looks_up_authors(example: SynthesizedApp) 
         if "cloudtrail:LookupEvents" in collect_actions(example.get_scanner_statements(stack))
     }
     assert enabled_stacks == {"Shop", "Billing"}
-    assert all(example.get_settings(f"Scan{stack}")[""].attribution for stack in STACKS)
 
 
 def test_sink_permissions_are_opt_in_and_scoped(

@@ -11,8 +11,8 @@ from botocore.loaders import Loader
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import Outcome
-from driftwarden.scan.stack import scan_stacks
 from tests.support.reverts.sandbox import Sandbox, list_drift
+from tests.support.scan.states import scan_states
 
 ModelEditor = Callable[[str, str, str], None]
 
@@ -54,7 +54,7 @@ def test_field_or_operation_missing_from_the_model_is_not_drift(
     sandbox.record("Audit", "AWS::Logs::LogGroup", "audit", {"RetentionInDays": 30})
     remove_from_model("logs", section, missing)
 
-    (report,) = scan_stacks([sandbox.state], Clients())
+    (report,) = scan_states([sandbox.state], Clients())
 
     (resource,) = report.resources
     assert (resource.outcome, report.findings) == (Outcome.NOT_COMPARED, ())

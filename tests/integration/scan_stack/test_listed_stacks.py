@@ -35,7 +35,6 @@ SHARED_RECORD: Final = f"accounts/{ACCOUNT}/{REGION}.json"
 SECRET: Final = "ghp_" + "Zx81" * 9
 SETTINGS: Final = {
     "source": "cloudformation",
-    "attribution": True,
     "scanIntervalMinutes": 75,
     "urgentTopicArn": URGENT_TOPIC,
 }

@@ -304,7 +304,6 @@ def test_change_event_names_the_author_before_event_history_has_it(
     monkeypatch.setattr(
         BaseClient, "_make_api_call", lambda *call: history if call[1] == "LookupEvents" else real(*call)
     )
-    monkeypatch.setenv("ATTRIBUTION", "true")
     shop.edit("Orders")
     shop.scan(make_write("Orders") | {"event": asdict(parse_write_event(make_record("mallory", 0)))})
     (finding,) = json.loads(shop.harness.body(FINDINGS))["findings"]

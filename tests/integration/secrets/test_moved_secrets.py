@@ -13,6 +13,8 @@ from typing import Any
 
 import pytest
 
+from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.reports.formats import FORMATS
 from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack, use_physical_ids
@@ -231,3 +233,98 @@ def test_short_secret_is_masked_where_it_is_a_whole_value(shop: Shop, secret: st
     shop.edit("Other", MODE=secret)
     outputs = shop.report() | shop.harness.read_new_objects()
     assert [name for name, text in outputs.items() if secret in text] == []
+
+
+def deploy_at_next_read(shop: Shop, status: str) -> None:
+    """Let a deploy give MODE a NoEcho value after the template is loaded, and before Worker is read."""
+
+    def deploy(request: Mapping[str, Any]) -> None:
+        if request["Identifier"] == "Worker":
+            del shop.harness.faults["GetResource"]
+            shop.deploy(UPSTREAM=HIDDEN, MODE=HIDDEN).set_status(status)
+            shop.edit("Worker", UPSTREAM=OLD, MODE=NEW)
+
+    shop.harness.faults["GetResource"] = deploy
+
+
+GATE_STEP_BEFORE = {"planner": "", "executor": "notifyWaiting", "verifier": "execute"}
+SCANNING_COMMANDS = [
+    "drift Shop",
+    "drift --all",
+    "drift Shop --revert --dry-run",
+    "drift Shop --accept --dry-run",
+    "accept Shop --reason intended --yes --ignore-file rules.toml",
+    "ignore {id} --reason intended --yes --ignore-file rules.toml",
+    "explain {id}",
+    "explain Shop Worker --verbose",
+    "explain Shop Worker --json",
+    "keep Shop --template deployed.json",
+    "predeploy new.json Shop --format markdown",
+]
+
+
+@pytest.mark.parametrize("status", ["UPDATE_IN_PROGRESS", "UPDATE_COMPLETE"])
+@pytest.mark.parametrize("caller", ["scanner", *GATE_STEP_BEFORE, *SCANNING_COMMANDS])
+def test_no_caller_shows_the_secret_of_a_deploy_during_its_scan(
+    shop: Shop,
+    assert_no_leaks: Check,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    caller: str,
+    status: str,
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    template = json.dumps(shop.stack.template)
+    Path("deployed.json").write_text(template)
+    Path("new.json").write_text(template.replace('"a"', '"c"'))
+    shop.edit("Worker", UPSTREAM=OLD, MODE="b")
+    stack = StackId.from_ref(StackRef(STACK, REGION, SourceKind.CLOUDFORMATION), ACCOUNT)
+    finding_id = compute_finding_id(stack, "Worker", "Environment.Variables.MODE")
+
+    if not GATE_STEP_BEFORE.get(caller):
+        deploy_at_next_read(shop, status)
+    outputs = {}
+    if caller == "scanner":
+        outputs = shop.scan()
+    elif caller in GATE_STEP_BEFORE:
+        shop.edit("Other", MODE="b")  # The plan has a write also after the deploy.
+        for name, step in shop.harness.run_gate():
+            outputs |= step
+            if name == GATE_STEP_BEFORE[caller]:
+                deploy_at_next_read(shop, status)
+    else:
+        outputs[caller] = shop.harness.run_cli(*caller.format(id=finding_id).split(), *SOURCE)
+
+    assert not shop.harness.faults, f"The deploy did not happen: {outputs}"
+    assert "nternal error" not in str(outputs)
+    assert_no_leaks(outputs | {file.name: file.read_text() for file in tmp_path.iterdir()})
+    if caller in ("planner", "executor") and status == "UPDATE_IN_PROGRESS":
+        assert "is being deployed" in str(outputs)
+
+
+def test_secret_of_a_deploy_that_repairs_a_failed_stack(shop: Shop, assert_no_leaks: Check) -> None:
+    shop.stack.set_status("UPDATE_FAILED")
+    shop.edit("Other", MODE="b")
+    deploy_at_next_read(shop, "UPDATE_IN_PROGRESS")
+    assert_no_leaks(shop.report())
+
+
+def test_texts_are_masked_if_every_attempt_meets_a_deploy(shop: Shop, assert_no_leaks: Check) -> None:
+    shop.edit("Worker", UPSTREAM=OLD, MODE=NEW)
+
+    def deploy(request: Mapping[str, Any]) -> None:
+        if request["Identifier"] == "Worker":
+            shop.deploy(UPSTREAM=HIDDEN, MODE="a")
+
+    shop.harness.faults["GetResource"] = deploy
+    output = shop.harness.run_cli("drift", STACK, *SOURCE)
+    assert "deployed during every scan attempt" in output
+    assert_no_leaks({"drift": output})
+
+
+def test_stack_that_is_deleted_during_its_scan_is_not_compared(shop: Shop, assert_no_leaks: Check) -> None:
+    shop.edit("Worker", UPSTREAM=OLD, MODE=NEW)
+    shop.harness.faults["GetResource"] = lambda _: shop.cloudformation.stacks.clear()
+    output = shop.harness.run_cli("drift", STACK, *SOURCE, "--json")
+    assert "(state record)" in output
+    assert_no_leaks({"drift": output})

@@ -16,13 +16,13 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import scan_stacks
 from driftwarden.unmanaged.rating import build_state, select_differences, was_read
 from driftwarden.unmanaged.watchlist import WATCHED_TYPES, UnmanagedResource
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.tool_estate import REGION, build_policy
 from tests.support.memory.unmanaged import PLACEHOLDER
+from tests.support.scan.states import scan_states
 
 SINCE = "2026-03-01T10:00:00Z"
 MISSING_IN_MOTO = (
@@ -105,7 +105,7 @@ def errors(monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, str]]:
 def scan_resources(created: list[UnmanagedResource]) -> StackReport:
     resources = {resource.logical_id: resource for resource in created}
     settings = ScanSettings(undeclared="drift", compare_snapshot=partial(select_differences, resources))
-    (report,) = scan_stacks(
+    (report,) = scan_states(
         [build_state(PLACEHOLDER.ref, resources)], Clients(region=REGION), settings=settings
     )
     return report

@@ -26,12 +26,12 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import scan_stacks
 from driftwarden.state.source import StackSource
 from tests.support.cli.runner import CliResult, invoke_cli, use_fake_credentials
 from tests.support.clients import get_client
 from tests.support.cloudformation.fake import FakeCloudFormation, FakeStack
 from tests.support.handlers.deployed import DeployedHandlers
+from tests.support.scan.states import scan_states
 
 REGION = "us-east-1"
 SHOP = StackRef("Shop", REGION, SourceKind.CLOUDFORMATION)
@@ -133,7 +133,7 @@ class Account:
         settings = ScanSettings(
             strict=True, undeclared="drift", compare_snapshot=snapshots.compare if self._key else None
         )
-        (report,) = scan_stacks([self.open_source().load(SHOP)], CLIENTS, settings=settings)
+        (report,) = scan_states([self.open_source().load(SHOP)], CLIENTS, settings=settings)
         snapshots.save()
         return report
 

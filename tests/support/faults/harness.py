@@ -21,12 +21,12 @@ from driftwarden.core.model import LiveResource, ResourceState, StackRef
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.stack import scan_stacks
 from driftwarden.state import StateStore
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.cli.runner import invoke_cli
 from tests.support.faults.kinds import READ_TIMEOUT
 from tests.support.faults.proxy import FaultProxy
+from tests.support.scan.states import scan_states
 
 BUCKET = f"cdkd-state-{ACCOUNT}"
 ATTEMPTS = 3
@@ -72,7 +72,7 @@ class FaultHarness:
     def scan(self, stack: str) -> StackReport:
         """Scan with new clients, so that no connections or throttle counts carry over."""
         clients = Clients(region=REGION)
-        (report,) = scan_stacks([StateStore(clients).load(StackRef(stack, REGION))], clients)
+        (report,) = scan_states([StateStore(clients).load(StackRef(stack, REGION))], clients)
         return report
 
     def create_queues(self, prefix: str, number: int) -> list[str]:

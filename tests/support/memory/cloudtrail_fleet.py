@@ -42,7 +42,7 @@ class CloudTrailFleet(MemoryFleet):
         }.items():
             monkeypatch.setenv(name, value)
         # An hourly schedule has a flexible window of 15 minutes.
-        self.fields["connections"] |= {"attribution": True, "scanIntervalMinutes": 75}
+        self.fields["connections"] |= {"scanIntervalMinutes": 75}
         if not has_events:
             monkeypatch.delenv("CHANGES_QUEUE")
             del self.fields["connections"]["changesQueue"]

@@ -139,7 +139,7 @@ def deliver(destinations: SimpleNamespace) -> Callable[..., PublishResult]:
         finder = AuthorFinder(
             state=state, events=events, history=history, redact=function.redactor.sanitize_text
         )
-        context = create_listed_context(document, destinations.topic, attribution=bool(trail), **settings)
+        context = create_listed_context(document, destinations.topic, **settings)
         comparison = Comparison(document=document, owner=None, inputs=inputs, author_finder=finder)
         return publish_when_finished(context, comparison)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -29,13 +30,14 @@ from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import StackScanDetails, scan_stacks, scan_with_details
+from driftwarden.scan.stack import StackScanDetails, scan_stacks
 from driftwarden.secrets import Redactor
 from driftwarden.state import StateStore
 from driftwarden.state.source import StackSource
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.clients import get_client
 from tests.support.reverts.authorization import WriteLog
+from tests.support.scan.states import scan_states
 
 REGION = "us-east-1"
 ACCOUNT = "123456789012"
@@ -122,7 +124,7 @@ class Sandbox:
         return dict(result.properties)
 
     def scan(self) -> StackReport:
-        (report,) = scan_stacks([self.state], self.clients, settings=self.settings)
+        (report,) = scan_states([self.state], self.clients, settings=self.settings)
         return report
 
     def find_drift(self) -> dict[str, list[str]]:
@@ -131,8 +133,9 @@ class Sandbox:
 
     def scan_in_detail(self, state: StackState | None = None) -> StackScanDetails:
         """Scan and return the report together with the live properties."""
-        (stack_scan,) = scan_with_details(
-            [state or self.state], self.clients, settings=self.settings, redactor=self.redactor
+        settings = replace(self.settings, keeps_details=True)
+        (stack_scan,) = scan_stacks(
+            [state or self.state], None, self.clients, settings=settings, redactor=self.redactor
         )
         return stack_scan
 

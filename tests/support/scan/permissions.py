@@ -23,7 +23,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.scan import stack
 from driftwarden.scan.read.access import ReadAccess
 
-_SCAN_STEPS = ("scan_resources", "_finish_comparison", "_build_reports")
+_SCAN_STEPS = ("scan_resources", "_finish_comparison", "_collect_secrets")
 """The functions that send a scan's reads. The first argument of each is the scanners."""
 
 

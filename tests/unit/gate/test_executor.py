@@ -121,7 +121,9 @@ class Case:
         orders = scan_queue("Orders", self.live)
         scanner = make_scanner(orders.record, [other.record], "drift")
         stack = Mock(redactor=Redactor())
-        stack.scan.return_value = StackScanDetails(scanner=scanner, results=(other, orders), report=Mock())
+        stack.scan_for_revert.return_value = StackScanDetails(
+            scanner=scanner, results=(other, orders), report=Mock()
+        )
         stack.create_plan.return_value = make_plan(*self.current, **self.current_fields)
         stack.create_reverter.return_value = reverter
         stack.check_unlocked.side_effect = self.lock_error

@@ -35,7 +35,7 @@ def stubs(monkeypatch: pytest.MonkeyPatch) -> Mock:
     stubs = Mock()
     stubs.get_default_clients.return_value.assume_role = lambda role, **_: Mock(role=role)
     stubs.plan_stack.return_value = make_plan()
-    stubs.scan_with_details.return_value = [Mock(report=Mock(findings=[]))]
+    stubs.scan_stacks.return_value = [Mock(report=Mock(findings=[]))]
     for name in (
         "get_default_clients",
         "open_source",
@@ -43,7 +43,7 @@ def stubs(monkeypatch: pytest.MonkeyPatch) -> Mock:
         "ControlStore",
         "is_role_missing",
         "plan_stack",
-        "scan_with_details",
+        "scan_stacks",
     ):
         monkeypatch.setattr(f"{MODULE}.{name}", getattr(stubs, name))
     return stubs

@@ -90,6 +90,8 @@ class RuleEdit:
             problem = "The file's layout does not allow another [[ignore]] table. Add the rule by hand."
             raise ConfigurationError(problem, *error.lines) from error
         print_change(session, self._old.encode(), self._new.encode())
+        if session.ignore_file and len(self._new) > len(self._old):
+            session.out.print_line("A rule applies in every account and region that you scan with this file.")
 
     def save(self) -> None:
         """Write the change. Raises DriftwardenError if that fails, or if the file has changed meanwhile."""
@@ -160,7 +162,7 @@ def open_stack_control(session: CommandSession, stored: StoredFinding) -> Contro
 
 def could_be_credential(finding: Finding) -> bool:
     """Return whether `keep` would refuse to write a finding's value, although reports do not mask it."""
-    return has_opaque_variable(finding.path, finding.expected, finding.live)
+    return has_opaque_variable(finding.resource_type, finding.path, finding.expected, finding.live)
 
 
 def format_credential_caution(item: SelectedFinding) -> StyledLine:

@@ -12,6 +12,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_matches
+from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 from driftwarden.secrets.output.findings import strip_fingerprints
 
 
@@ -41,10 +42,10 @@ def hides_finding(rule: IgnoreRule, item: SelectedFinding) -> bool:
 
     # The rule's path can lead into the finding's value, for example to one key of a map.
     inner_path = rule.path[len(finding.path) :]
-    for _, value in iter_matches(strip_fingerprints(finding.live), inner_path):
+    for path, value in iter_matches(strip_fingerprints(finding.live), inner_path):
         if inner_path and value is ABSENT:
             continue
-        if rule.matches_live(value):
+        if meets_conditions(rule, finding, value, path):
             return True
     return False
 

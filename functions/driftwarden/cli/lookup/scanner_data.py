@@ -88,11 +88,11 @@ def open_event_history(bucket: ReportBucket | None, clients: Clients) -> EventHi
     return EventHistory(clients, load_marks=load_marks)
 
 
-def add_snapshots(
+def add_scanner_data(
     session: CommandSession, settings: ScanSettings, bucket: ReportBucket | None
 ) -> ScanSettings:
     """Return settings that also use the snapshots, authors and organization's accounts in `bucket`."""
-    settings = add_authors(session, settings, bucket)
+    settings = _add_authors(session, settings, bucket)
     if bucket is None:
         return settings
     open_events = partial(open_event_history, bucket)
@@ -102,7 +102,9 @@ def add_snapshots(
     return replace(settings, compare_snapshot=reader.compare, list_members=partial(load_members, bucket))
 
 
-def add_authors(session: CommandSession, settings: ScanSettings, bucket: ReportBucket | None) -> ScanSettings:
+def _add_authors(
+    session: CommandSession, settings: ScanSettings, bucket: ReportBucket | None
+) -> ScanSettings:
     """Return settings that apply the rules with `by` as a scanner does.
 
     Event history is read only for a value whose author no scanner has stored in `bucket`.

@@ -19,7 +19,8 @@ from driftwarden.cli.lookup.findings import (
     load_stored_finding,
 )
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
-from driftwarden.cli.lookup.scanner_data import add_snapshots, require_reports_bucket
+from driftwarden.cli.lookup.scanner_data import require_reports_bucket
+from driftwarden.cli.lookup.scans import build_scan_settings, run_scan
 from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.session import CommandSession, warn_about_stack
@@ -32,14 +33,12 @@ from driftwarden.core.formatting.names import find_similar, format_count
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Path, ResourceState, SeverityLevel, StackId, StackState
+from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.evaluate.finding_ids import select_findings
-from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import scan_stacks
-from driftwarden.state.deploy_race import rescan_if_deployed
 
 
 class Target(NamedTuple):
@@ -210,25 +209,14 @@ class FindingSelector:
         source = switch_source(self._session.with_state_location(first.state_location), first.stack.source)
         states = map_concurrently(lambda group: _load_state(source, group[0]), by_stack.values())
 
-        settings = ScanSettings(undeclared="drift", strict=True)
+        rules: tuple[FileRule, ...] = ()
         is_new_file = source.ignore_file and not source.ignore_file.exists()
         if not is_new_file:
-            settings = replace(settings, ignore=load_ignore_rules(source))
-        settings = add_snapshots(source, settings, self._snapshots)
-        with source.out.show_progress("reading") as progress:
-            reports = scan_stacks(
-                states, source.clients, settings=settings, progress=progress, redactor=source.redactor
-            )
-
-        def rescan(newer: StackState) -> StackReport:
-            return scan_stacks([newer], source.clients, settings=settings, redactor=source.redactor)[0]
-
-        results = [
-            rescan_if_deployed(state, report, source.store, rescan)
-            for state, report in zip(states, reports, strict=True)
-        ]
-        for group, (state, report) in zip(by_stack.values(), results, strict=True):
-            convert = partial(SelectedFinding.from_scan, group[0].stored, state, report)
+            rules = load_ignore_rules(source)
+        scans = run_scan(source, states, build_scan_settings(source, rules, self._snapshots))
+        for group, scan in zip(by_stack.values(), scans, strict=True):
+            report = scan.report
+            convert = partial(SelectedFinding.from_scan, group[0].stored, scan.state, report)
             found = list(map(convert, report.findings))
             self.scanned += found
             ids = [target.id for target in group if target.id]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
+from driftwarden.cli.lookup.scans import run_scan
 from driftwarden.cli.lookup.stacks import identifies_stack
 from driftwarden.cli.lookup.states import list_logical_ids
 from driftwarden.cli.session import CommandSession
@@ -18,7 +19,6 @@ from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.reports.display import format_location
 from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import scan_stacks
 
 
 def parse_selectors(
@@ -40,9 +40,8 @@ def parse_selectors(
 def scan_for_findings(session: CommandSession, ref: StackRef, settings: ScanSettings) -> Sequence[Finding]:
     """Scan a whole stack and return its findings, in order to look up an id."""
     state = session.store.load(ref)
-    settings = replace(settings, only=SELECT_ALL)
-    (report,) = scan_stacks([state], session.clients, settings=settings, redactor=session.redactor)
-    return report.findings
+    (scan,) = run_scan(session, [state], replace(settings, only=SELECT_ALL))
+    return scan.report.findings
 
 
 def apply_selector(

@@ -12,7 +12,7 @@ from typing import Any
 from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.rules import PropertyContext, name_rules
 from driftwarden.core.model import UNKNOWN
-from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.tags import is_tag_property
 
 EC2_ID = re.compile(r"[a-z]{1,8}-(?:[0-9a-f]{8}|[0-9a-f]{12,17})")
@@ -20,6 +20,13 @@ EC2_ID = re.compile(r"[a-z]{1,8}-(?:[0-9a-f]{8}|[0-9a-f]{12,17})")
 ID_LIST_FORMATS = frozenset(
     {"AWS::EC2::SecurityGroup.Ids", "AWS::EC2::Subnet.Ids", "AWS::EC2::SecurityGroup.Names"}
 )
+
+
+def ignores_order(prop: PropertyContext, items: list[Any]) -> bool:
+    """Return whether the comparison takes a list as equal to the same elements in another order."""
+    kind = prop.spec.kind
+    is_paired = isinstance(kind, KeyedList) or kind in (ComparisonKind.ATTRIBUTES, ComparisonKind.AT_LEAST)
+    return is_paired or prop.is_header_list or prop.is_resource_tags or is_unordered(prop, items, items)
 
 
 def is_unordered(prop: PropertyContext, expected: list[Any], actual: list[Any]) -> bool:

@@ -15,6 +15,8 @@ from driftwarden.compare.canonical.unordered import find_unmatched
 
 MASK: Final = re.compile(r"\*\*\*(?: \(#[0-9a-f]+\))?")
 """A mask with or without a fingerprint: `***` or `*** (#1f3a)`."""
+ORDERED_FIELD: Final = "functions"
+"""The only list in a definition whose order matters."""
 
 
 def matches_definition(known: Any, live: Any) -> bool:
@@ -35,6 +37,6 @@ def matches_definition(known: Any, live: Any) -> bool:
 
 
 def _matches_field(name: str, known: Any, live: Any) -> bool:
-    if name == "functions":
+    if name == ORDERED_FIELD:
         return bool(known == live)
     return matches_definition(known, live)

@@ -10,7 +10,6 @@ from typing import Any
 from driftwarden.core.construct_paths import contains_construct
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import Path, ResourceState, SeverityLevel
-from driftwarden.core.rules.value_patterns import iter_matches, matches_value
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,14 +42,6 @@ class FileRule:
         if "/" in self.logical_id:
             return contains_construct(self.logical_id, record.construct_path)
         return fnmatchcase(record.logical_id, self.logical_id)
-
-    def matches_live(self, live: Any) -> bool:
-        """Return whether a live value meets all conditions. A `*` in a field's path means every element."""
-        return all(
-            matches_value(pattern, value)
-            for path, pattern in self.conditions
-            for _, value in iter_matches(live, path)
-        )
 
     def format_advice(self, action: str) -> str:
         """Return an instruction such as "remove it", addressed to the rule's owner if it has one."""

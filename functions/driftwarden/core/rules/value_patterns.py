@@ -1,4 +1,4 @@
-"""Match live values against the `value`, `fields` and `absent` conditions of a rule."""
+"""The scalars and paths in the `value` and `fields` conditions of a rule."""
 
 from __future__ import annotations
 
@@ -11,23 +11,8 @@ from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, Path
 
 
-def matches_value(pattern: Any, value: Any) -> bool:
-    """Return whether a JSON value has exactly the structure and content of a pattern.
-
-    Scalars are compared as text, in which `*` is a wildcard. Null fields count as missing, because TOML
-    cannot express them. The pattern ABSENT matches only a missing value.
-    """
-    if pattern is ABSENT or value is ABSENT:
-        return pattern is value
-    if isinstance(value, Mapping):
-        names = {name for name, item in value.items() if item is not None}
-        is_same_shape = isinstance(pattern, Mapping) and pattern.keys() == names
-        return is_same_shape and all(matches_value(pattern[name], value[name]) for name in names)
-    if isinstance(value, list):
-        is_same_shape = isinstance(pattern, list) and len(pattern) == len(value)
-        return is_same_shape and all(map(matches_value, pattern, value))
-    if isinstance(pattern, Mapping | list):
-        return False
+def matches_scalar(pattern: Any, value: Any) -> bool:
+    """Compare two scalars as text. In the pattern, `*` is a wildcard."""
     return matches_segment(parse_pattern(_to_text(pattern)), _to_text(value))
 
 

@@ -137,22 +137,29 @@ def check_variables(item: KeepCandidate, remove_identifiers: Callable[[str], str
     if item.is_named:
         return
     difference = item.difference.unhashed or item.difference
-    if has_opaque_variable(difference.path, difference.expected, difference.live, remove_identifiers):
+    if has_opaque_variable(
+        item.finding.resource_type, difference.path, difference.expected, difference.live, remove_identifiers
+    ):
         step = f"If it is one, use a dynamic reference. Otherwise add --only {item.finding.id}"
         raise Refusal("The variable has an opaque value, which could be a credential", step)
 
 
 def has_opaque_variable(
-    path: Path, expected: object, live: object, remove_identifiers: Callable[[str], str] = str
+    resource_type: str,
+    path: Path,
+    expected: object,
+    live: object,
+    remove_identifiers: Callable[[str], str] = str,
 ) -> bool:
-    """Return whether a live value has a new opaque value of an environment variable.
+    """Return whether a live value has a new opaque value of an environment variable or an SSM parameter.
 
     Reports mask only what is probably a credential. A file goes into git, so there a doubt is enough.
     """
     declared = set(iter_strings(expected))
+    is_parameter = (resource_type, path) == ("AWS::SSM::Parameter", ("Value",))
     for leaf_path, value in iter_leaves(live, path):
         is_new = isinstance(value, str) and value not in declared
-        is_variable = _VARIABLE_PATH.search("/".join(map(str, leaf_path)))
+        is_variable = is_parameter or _VARIABLE_PATH.search("/".join(map(str, leaf_path)))
         if is_new and is_variable and is_opaque(remove_identifiers(value)):
             return True
     return False

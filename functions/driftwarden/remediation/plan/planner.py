@@ -60,7 +60,7 @@ _UNRECORDED_REASON: Final = (
 
 
 def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = None) -> PlanContent:
-    """Plan the revert of one stack from the result of `scan_with_details`.
+    """Plan the revert of one stack from a scan that `keeps_details`.
 
     The writers run without sending. What they refuse, or `check_access` denies, is refused in the plan.
 

@@ -19,13 +19,14 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.core.findings import Suppression
+from driftwarden.core.findings import Finding, Suppression
 from driftwarden.core.formatting.paths import Wildcard, format_path, matches_path, matches_segment
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_scalars
 from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
 from driftwarden.scan.evaluate.rule_candidate import RuleCandidate
+from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 from driftwarden.scan.evaluate.rule_log import RuleLog
 from driftwarden.secrets import MASK
 
@@ -50,7 +51,7 @@ class IgnoreMatcher:
 
         if inside := [rule for rule in allowed if candidate.is_addressed_in_part(rule)]:
             parts = find_changed_parts(candidate.difference, candidate.finding)
-            suppression = self._match_parts(parts, inside, len(candidate.difference.path), level)
+            suppression = self._match_parts(candidate.finding, (), parts, inside, level)
             if suppression:
                 return suppression
 
@@ -60,12 +61,17 @@ class IgnoreMatcher:
         return None
 
     def _match_parts(
-        self, parts: Sequence[ChangedPart], rules: Sequence[IgnoreRule], depth: int, level: SeverityLevel
+        self,
+        finding: Finding,
+        path: Path,
+        parts: Sequence[ChangedPart],
+        rules: Sequence[IgnoreRule],
+        level: SeverityLevel,
     ) -> Suppression | None:
-        """Return a suppression if the rules cover every part. Segment `depth` of a path selects the parts."""
+        """Return a suppression if the rules cover every part. `path` leads to them in the value."""
         found = []
         for part in parts:  # Continue after an uncovered part, so that the others' rules count as used.
-            suppression = self._match_part(part, rules, depth, level)
+            suppression = self._match_part(finding, path, part, rules, level)
             if suppression:
                 found.append(suppression)
         if not parts or len(found) < len(parts):
@@ -73,18 +79,26 @@ class IgnoreMatcher:
         return replace(found[0], pins_value=all(item.pins_value for item in found))
 
     def _match_part(
-        self, part: ChangedPart, rules: Sequence[IgnoreRule], depth: int, level: SeverityLevel
+        self,
+        finding: Finding,
+        parent: Path,
+        part: ChangedPart,
+        rules: Sequence[IgnoreRule],
+        level: SeverityLevel,
     ) -> Suppression | None:
         """Try the rules whose paths end at the part, and then those that lead into it."""
+        depth = len(finding.path) + len(parent)
+        step = part.name if part.position is None else part.position
+        path = (*parent, step)
         matching = [rule for rule in rules if part.matches(rule.path[depth])]
         exact = [rule for rule in matching if len(rule.path) == depth + 1]
-        covering = [rule for rule in exact if rule.matches_live(part.live)]
+        covering = [rule for rule in exact if meets_conditions(rule, finding, part.live, path)]
         self._log.record_matches(covering)
         if in_force := self._log.list_in_force(covering):
             return _choose_suppression(in_force, part.live, level)
 
         deeper = [rule for rule in matching if len(rule.path) > depth + 1]
-        return self._match_parts(part.parts, deeper, depth + 1, level)
+        return self._match_parts(finding, path, part.parts, deeper, level)
 
     def _record_exceeded_severity(self, rule: IgnoreRule, level: SeverityLevel) -> None:
         self._log.record_matches([rule])

@@ -13,6 +13,7 @@ from driftwarden.core.formatting.paths import matches_path
 from driftwarden.core.model import ABSENT, Path, Severity
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.rules.ignore_rules import FileRule, SeverityRule
+from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.output.findings import strip_fingerprints
 
@@ -64,12 +65,12 @@ class RuleCandidate:
         """Return whether the rule matches the resource, the path and the live value."""
         if not self.is_addressed(rule):
             return False
-        if not rule.conditions or rule.matches_live(self.live):
+        if not rule.conditions or meets_conditions(rule, self.finding, self.live):
             return True
         whole = self._ordered_list
         if whole is None or not matches_path(rule.path, whole.path):
             return False
-        return rule.matches_live(strip_fingerprints(whole.live))
+        return meets_conditions(rule, whole, strip_fingerprints(whole.live))
 
     def is_overridden(self, rule: SeverityRule, built_in: Severity) -> bool:
         """Return whether a severity override matches. It can be restricted to one built-in rule."""

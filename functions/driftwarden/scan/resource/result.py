@@ -47,6 +47,7 @@ class ResourceScanResult:
         is_failure_checked: Whether `snapshots/deploys/failed_stacks.py` has removed what a failed operation
             explains.
         unsettled_paths: The differences that a failed cdkd update may explain. Set by the same step.
+        outdated_paths: The differences whose live value the last scan outside a deploy found correct.
         decisions: Why the other values are not differences, if the scanner `records_decisions`.
         origins: Why a deploy explains a changed value, or does not (see `snapshots/origin.py`).
         removal_blocker: Why the resource's undeclared values must not be removed, or "".
@@ -73,6 +74,7 @@ class ResourceScanResult:
     code_check: CodeCheck | None = None
     is_failure_checked: bool = False
     unsettled_paths: tuple[Path, ...] = field(default=(), repr=False)
+    outdated_paths: tuple[Path, ...] = field(default=(), repr=False)
     decisions: tuple[PathDecision, ...] = field(default=(), repr=False)
     origins: tuple[PathDecision, ...] = field(default=(), repr=False)
     removal_blocker: str = ""

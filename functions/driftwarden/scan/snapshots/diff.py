@@ -185,7 +185,7 @@ class SnapshotDiffer:
             checked = replace(
                 checked, ended_acceptances=frozenset(next_snapshot.deployment.ended_acceptances)
             )
-        if self.saves_snapshots and checked.resolved_baseline:
+        if checked.resolved_baseline:
             checked = mark_outdated_values(checked, stored, self.scanner.state, OriginFinder(self._rater))
         return ResourceDiff(checked, next_snapshot)
 
@@ -220,7 +220,7 @@ class SnapshotDiffer:
             snapshot = record_code(snapshot, result.code_check)
         if state.is_stable and result.live is not None and self.scanner.policy.undeclared != "ignore":
             snapshot = record_ended_acceptances(snapshot, iter_ended(state, result))
-        if self.saves_snapshots and result.resolved_baseline and not self._is_deploying:
+        if self.saves_snapshots and result.resolved_baseline and not state.is_deploying:
             encoder = ValueEncoder(result.record, result.resolved_baseline, self.hasher)
             hashes = hash_correct_values(result, encoder, self.scanner.context)
             snapshot = snapshot.model_copy(update={"correct_values": hashes})
@@ -249,14 +249,9 @@ class SnapshotDiffer:
             return None
         return SideEffectFilter(self.scanner, self.findings, self._rater, self.history, self.events, self.now)
 
-    @property
-    def _is_deploying(self) -> bool:
-        state = self.scanner.state
-        return not (state.is_stable or state.failed_operation)
-
     def _is_changing(self, result: ResourceScanResult) -> bool:
         """Return whether a deploy is running, or AWS is still applying one in express mode."""
-        return self._is_deploying or is_stabilizing(result, self.scanner)
+        return self.scanner.state.is_deploying or is_stabilizing(result, self.scanner)
 
     def _is_deployed_as_declared(self, record: ResourceState) -> bool:
         """Return whether the template was applied to a resource. A failed deletion does not change that."""

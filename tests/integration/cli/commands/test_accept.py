@@ -65,7 +65,7 @@ def alerts(watched: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> list[dict[
     monkeypatch.setattr(DeploymentLookup, "find", lambda *_: Mock(list_targets=lambda _: []))
     monkeypatch.setattr(rescan, "find_stack_scanner", lambda *_: None)
     monkeypatch.setattr(rescan, "invoke_scanner", invoke)
-    monkeypatch.setattr("driftwarden.cli.lookup.selection.scan_stacks", None)
+    monkeypatch.setattr("driftwarden.cli.lookup.scans.scan_stacks", None)
     return sent
 
 
@@ -176,6 +176,23 @@ def test_declined_question_and_missing_reason_write_nothing(
     assert (declined.status, list_entries(watched)) == (1, [])
 
 
+@pytest.mark.usefixtures("alerts")
+@pytest.mark.parametrize("is_local", [True, False])
+def test_critical_finding_needs_its_id(watched: WatchedStack, tmp_path: Path, *, is_local: bool) -> None:
+    options = []
+    if is_local:
+        options = ["--ignore-file", str(tmp_path / "ignore.toml")]
+    watched.live |= {"Ssh": 1, "Queue": 90}
+    watched.scan()
+    result = respond(watched, "accept", "Shop", *CONFIRMED, *options)
+    assert result.status == 2
+    assert f"name its id: {get_id(watched, 'Ssh')}" in result.out
+    assert ("in every account and region" in result.out) is is_local
+    assert respond(watched, "drift", "Shop", *options).status == 1
+    assert run(watched, "Ssh", *CONFIRMED, *options).status == 0
+    assert respond(watched, "drift", "Shop", *options).status == 0
+
+
 def test_local_file_takes_no_stack_during_a_deploy(watched: WatchedStack, tmp_path: Path) -> None:
     file = tmp_path / "ignore.toml"
     watched.live["Cost"] = 1
@@ -192,7 +209,7 @@ def test_local_file_takes_no_value_of_a_deploy_that_ended_during_the_scan(
             watched.deploy(Queue=90)
         return scan_stacks(*arguments, **options)
 
-    monkeypatch.setattr("driftwarden.cli.lookup.selection.scan_stacks", deploy_and_scan)
+    monkeypatch.setattr("driftwarden.cli.lookup.scans.scan_stacks", deploy_and_scan)
     file = tmp_path / "ignore.toml"
     result = respond(watched, "accept", "Shop", *CONFIRMED, "--ignore-file", str(file))
     assert ("no open finding" in result.out, file.exists()) == (True, False)

@@ -13,8 +13,6 @@ from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.plan.edit_planner import EditPlanner
 from driftwarden.remediation.text.plans import render_revert_plan
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import scan_single_resource
-from driftwarden.secrets import Redactor
 from driftwarden.state import StackLock
 from tests.support.reverts.sandbox import Sandbox
 
@@ -93,13 +91,8 @@ def test_shorter_retention_is_the_first_line_of_the_plan(sandbox: Sandbox) -> No
 def test_partial_scans_mask_what_a_full_scan_masks(sandbox: Sandbox, recorded: str, live: str) -> None:
     create_parameter(sandbox, "Source", recorded=recorded, live=live)
     create_parameter(sandbox, "Copy", live=SECRET)
-    state = sandbox.state
-    reports = [
-        sandbox.scan(),
-        scan_single_resource(
-            state, state.records["Copy"], sandbox.clients, settings=ScanSettings(), redactor=Redactor()
-        ).report,
-    ]
+    reports = [sandbox.scan()]
     sandbox.settings = ScanSettings(only=ResourceSelector.parse(["Copy"]))
+    reports.append(sandbox.scan_in_detail().report)
     assert [report.findings[0].live for report in (*reports, sandbox.scan())] == ["***"] * 3
     assert [change.live for step in sandbox.plan().resources for change in step.changes] == ["***"]

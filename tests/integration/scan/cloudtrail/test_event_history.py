@@ -53,7 +53,6 @@ class Shop:
         self.postponed: list[Any] = []
         patch.setattr("scan_stack.partial.send_to_queue", lambda *call: self.postponed.append(call[2:]))
         patch.setenv("CHANGES_QUEUE", "changes")
-        patch.setenv("ATTRIBUTION", "true")
         self.stack = account.deploy_queue()
         assert self.scan() == []
 
@@ -316,16 +315,11 @@ class TestSideEffects:
         shop.records.append(late)
         assert shop.scan() == [DERIVED]
 
-    @pytest.mark.parametrize("problem", ["denied", "truncated", "disabled"])
-    def test_unreadable_history_alerts(
-        self, shop: Shop, problem: str, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    @pytest.mark.parametrize("problem", ["denied", "truncated"])
+    def test_unreadable_history_alerts(self, shop: Shop, problem: str) -> None:
         shop.deploy()
         denied = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
-        if problem == "disabled":
-            monkeypatch.delenv("ATTRIBUTION")
-        else:
-            shop.response = denied if problem == "denied" else {"NextToken": "more"}
+        shop.response = denied if problem == "denied" else {"NextToken": "more"}
         assert shop.scan() == [DERIVED]
 
     def test_unsafe_value_alerts(self, shop: Shop) -> None:

@@ -21,7 +21,6 @@ from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackRef
 from driftwarden.core.property_paths import replace_value
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import scan_stacks
 from driftwarden.state.acceptances import hash_scope
 from tests.support.cloudformation.account import CLIENTS, CUSTOM, REGION, STUBS, UNKNOWN_VALUE, Account
 from tests.support.cloudformation.api_gateway import (
@@ -32,6 +31,7 @@ from tests.support.cloudformation.api_gateway import (
     build_uri,
 )
 from tests.support.cloudformation.assembly import get_verdicts
+from tests.support.scan.states import scan_states
 
 REST, HTTP, DEPLOYMENT = "AWS::ApiGateway::RestApi", "AWS::ApiGatewayV2::Api", "AWS::ApiGateway::Deployment"
 MACHINE = "AWS::StepFunctions::StateMachine"
@@ -63,7 +63,7 @@ def deploy_with_cdkd(
 
     def scan() -> StackReport:
         loaded = open_source(SourceKind.CDKD, CLIENTS).load(StackRef("Shop", REGION))
-        return scan_stacks([loaded], CLIENTS, settings=ScanSettings(strict=True, undeclared="drift"))[0]
+        return scan_states([loaded], CLIENTS, settings=ScanSettings(strict=True, undeclared="drift"))[0]
 
     return scan
 
@@ -571,7 +571,7 @@ def test_denied_object_is_a_gap_that_a_setting_clears(
     machine.deploy()
     state = account.open_source().load(StackRef("Shop", REGION, SourceKind.CLOUDFORMATION))
     gateway.denied.add("GetObject")
-    (report,) = scan_stacks([state], CLIENTS)
+    (report,) = scan_states([state], CLIENTS)
     gap = list_gaps(report)["DefinitionS3Location"]
     assert compute_exit_code([report]) == INCOMPLETE
     assert (rate(report), gap.fixable, 'asset_buckets = ["assets"]' in gap.reason) == ({}, True, True)

@@ -15,7 +15,8 @@ from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.scope import limit_scan, resolve_findings
 from driftwarden.remediation.model.plan import PlanScope
 from driftwarden.remediation.plan.planner import plan_stack
-from driftwarden.scan.stack import scan_with_details
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import scan_stacks
 from tests.support.cloudformation.account import CLIENTS, CUSTOM, SHOP, STUBS, TRUST, UNKNOWN_VALUE, Account
 
 REVERT = ("drift", "Shop", "--revert", "--remove-undeclared", "--yes")
@@ -142,7 +143,8 @@ def test_damaged_text_is_written_only_if_its_finding_is_selected(
     for options in ((), ("--only", "Worker")):
         assert "non-ASCII" in account.run(*REVERT, *options).out
         assert account.get_variables() == {"WHEN": cron}
-    (scan,) = scan_with_details([account.open_source().load(SHOP)], CLIENTS)
+    source = account.open_source()
+    (scan,) = scan_stacks([source.load(SHOP)], source, CLIENTS, settings=ScanSettings(keeps_details=True))
     (finding,) = scan.report.findings
     for scope, count in ((PlanScope(), 0), (resolve_findings([finding.id], scan), 1)):  # As the gate plans.
         assert len(limit_plan(plan_stack(limit_scan(scan, scope)), scope).resources) == count

@@ -20,6 +20,7 @@ from driftwarden.core.redacted import RedactedPath, mark_redacted
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.scan.evaluate.rule_checks import list_rule_ids, rate_rule
+from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 from tests.support.paths import ROOT
 from tests.support.scan.elements import GROUP, MANAGED, SECRET, pair, rule
 from tests.support.scan.ignore_rules import FUNCTION, ignore, is_quiet, scan
@@ -180,8 +181,8 @@ def test_printed_rule_is_valid_for_any_key_and_value(key: str, live: Any) -> Non
     )
     (parsed,) = parse_rules("\n".join(format_ignore_rule("Shop", finding)))
     assert parsed.path == finding.path
-    assert parsed.matches_live(live)
-    assert not parsed.matches_live(f"{live}x")
+    assert meets_conditions(parsed, finding, live)
+    assert not meets_conditions(parsed, finding, f"{live}x")
 
 
 @pytest.mark.parametrize("stack", ["Shop", None])
@@ -196,7 +197,10 @@ def test_printed_rule_covers_other_values_only_below_high(stack: str, level: str
         severity=severity,
     )
     (parsed,) = parse_rules("\n".join(format_ignore_rule(stack, finding)))
-    assert (parsed.matches_live(2), parsed.matches_live(ABSENT)) == (covers, covers)
+    assert (meets_conditions(parsed, finding, 2), meets_conditions(parsed, finding, ABSENT)) == (
+        covers,
+        covers,
+    )
 
 
 @pytest.mark.parametrize("stack", ["Shop", None])

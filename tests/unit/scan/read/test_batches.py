@@ -18,7 +18,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.stack import scan_stacks
+from tests.support.scan.states import scan_states
 
 REGION = "eu-west-1"
 NAMES = ("/a", "/b", "/c")
@@ -73,7 +73,7 @@ def run_scan(aws: FakeSsm) -> Callable[..., StackReport]:
     def run(compare_snapshot: Any = None) -> StackReport:
         clients = Clients(region=REGION)
         clients.__dict__["account_id"] = "123456789012"
-        (report,) = scan_stacks(
+        (report,) = scan_states(
             [_make_state()], clients, settings=ScanSettings(compare_snapshot=compare_snapshot)
         )
         return report

@@ -12,7 +12,7 @@ from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.scan.stack import scan_stacks
+from tests.support.scan.states import scan_states
 
 REGION = "eu-west-1"
 NAMES = (*(f"reader{number}" for number in range(19)), "writer")
@@ -74,7 +74,7 @@ def _scan_outcomes(names: Sequence[str] = NAMES) -> list[Outcome]:
     state = StackState(ref=StackRef("Shop", REGION), version=8, records=records, origin=origin)
     clients = Clients(region=REGION)
     clients.__dict__["account_id"] = "123456789012"
-    (report,) = scan_stacks([state], clients)
+    (report,) = scan_states([state], clients)
     differing = {finding.logical_id for finding in report.findings}
     return [Outcome.DRIFTED if item.logical_id in differing else item.outcome for item in report.resources]
 

@@ -137,11 +137,11 @@ def test_ignored_undeclared_values_neither_differ_nor_end_an_acceptance(
 
 
 @pytest.mark.parametrize("saves_snapshots", [True, False])
-def test_only_the_scanner_follows_the_correct_values(*, saves_snapshots: bool) -> None:
+def test_only_the_scanner_records_the_correct_values_that_every_scan_uses(*, saves_snapshots: bool) -> None:
     result, snapshot = diff(Scan({"Setting": 2}, {"Setting": 1}), saves_snapshots=saves_snapshots)
     assert snapshot
     assert (snapshot.correct_values != STORED.correct_values) is saves_snapshots
-    assert bool(result.resource.outdated_paths) is saves_snapshots
+    assert result.outdated_paths
 
 
 def test_replaced_resource_is_stored_again() -> None:

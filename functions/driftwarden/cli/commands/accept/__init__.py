@@ -51,7 +51,7 @@ class AcceptOptions(ResponseOptions):
     exit_statuses={
         0: "Success.",
         1: "An error, or you declined.",
-        2: "A named stack has a finding that cannot be accepted.",
+        2: "A named stack has a critical finding, or one that cannot be accepted.",
     },
 )
 @click.argument("names", nargs=-1, required=True, metavar="ID|STACK...")

@@ -12,6 +12,7 @@ from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.findings import Finding
+from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import has_redacted_value
@@ -44,6 +45,10 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
         value = _read_reported_value(session, item, finding)
     if reason := find_refusal(finding, value.value_hash):
         raise NotAcceptableError(reason)
+    if not item.is_named and finding.severity.level is SeverityLevel.CRITICAL:
+        raise NotAcceptableError(
+            f"it is critical ({finding.severity.reason}). To accept it, name its id: {item.id}"
+        )
     return value
 
 
@@ -56,8 +61,7 @@ def _check_rule_can_pin(item: SelectedFinding, finding: Finding) -> None:
         )
     if not item.is_named and could_be_credential(finding):
         raise NotAcceptableError(
-            "the variable has an opaque value, which could be a credential. "
-            f"If it is not, name its id: {item.id}"
+            f"it has an opaque value, which could be a credential. If it is not, name its id: {item.id}"
         )
 
 

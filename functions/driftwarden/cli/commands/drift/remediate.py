@@ -14,6 +14,7 @@ from driftwarden.cli.commands.drift.confirm import confirm_changes
 from driftwarden.cli.commands.drift.revert import report_nothing_to_revert, revert_stack
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.rule_file import requires_control_objects
+from driftwarden.cli.lookup.scans import run_scan
 from driftwarden.cli.lookup.selectors import apply_selector, warn_unmatched_paths
 from driftwarden.cli.lookup.states import load_states
 from driftwarden.cli.options import list_scan_arguments
@@ -31,7 +32,7 @@ from driftwarden.remediation.text.results import render_no_drift, render_not_com
 from driftwarden.remediation.write.scope import is_requested
 from driftwarden.reports.text import format_masked, format_mismatches
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import StackScanDetails, scan_with_details
+from driftwarden.scan.stack import StackScanDetails
 from driftwarden.state.schema import check_version_writable
 
 
@@ -54,16 +55,15 @@ def remediate_stacks(
     only, loaded = apply_selector(settings.only, loaded)
     # Both actions also cover the unsettled properties, which a failed cdkd update may have changed. Only an
     # acceptance may use a resource that was read in part, because a revert needs a complete read.
-    settings = replace(settings, only=only, includes_unsettled=True, allows_partial_reads=options.accept)
+    settings = replace(
+        settings, only=only, keeps_details=True, includes_unsettled=True, allows_partial_reads=options.accept
+    )
     if options.revert and any(only.paths.values()):
         # Without authors, no `by` rule hides a value, so the user can revert one by naming it.
         # A safeguard keeps those that are not named.
         settings = replace(settings, find_author=None)
     states = [stack for stack in loaded if isinstance(stack, StackState)]
-    with session.out.show_progress("reading") as progress:
-        scanned = scan_with_details(
-            states, session.clients, settings=settings, progress=progress, redactor=session.redactor
-        )
+    scanned = run_scan(session, states, settings)
     warn_unmatched_paths(session, settings.only, (stack.report for stack in scanned))
     _print_reports(session, loaded, scanned)
 

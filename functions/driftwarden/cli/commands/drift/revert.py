@@ -12,6 +12,7 @@ from typing import Final
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.confirm import confirm_changes
 from driftwarden.cli.exit_codes import PARTIAL, SUCCESS
+from driftwarden.cli.lookup.scans import run_scan
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.exit_codes import is_incomplete
@@ -33,7 +34,7 @@ from driftwarden.remediation.text.results import (
     render_result,
     render_summary,
 )
-from driftwarden.scan.stack import StackScanDetails, scan_stacks
+from driftwarden.scan.stack import StackScanDetails
 
 _NON_FAILING_REFUSALS: Final = frozenset({RefusalKind.NOT_COMPARED, RefusalKind.LEFT_ALONE})
 
@@ -174,10 +175,9 @@ def _print_remaining_drift(
     partly_selected = {name for name, paths in settings.only.paths.items() if paths}
     stale = updated | partly_selected
     if stale:
-        settings = replace(settings, only=ResourceSelector(paths=dict.fromkeys(stale, ())))
-        (report,) = scan_stacks(
-            [scanned.scanner.state], session.clients, settings=settings, redactor=session.redactor
-        )
+        only = ResourceSelector(paths=dict.fromkeys(stale, ()))
+        settings = replace(settings, only=only, keeps_details=False, allows_partial_reads=True)
+        report = run_scan(session, [scanned.state], settings)[0].report
         findings = (*(finding for finding in findings if finding.logical_id not in stale), *report.findings)
         if any(map(is_incomplete, report.resources)):
             session.out.print_lines(render_not_compared(report))

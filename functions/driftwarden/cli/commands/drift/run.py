@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import cached_property, partial
+from typing import TYPE_CHECKING
 
 from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.cli.commands.drift import DriftOptions
@@ -14,9 +15,9 @@ from driftwarden.cli.commands.drift.detect import ReportWriter, scan_and_report
 from driftwarden.cli.help import format_current_command
 from driftwarden.cli.lookup.coverage import SOURCE_NAMES
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
+from driftwarden.cli.lookup.scans import build_scan_settings
 from driftwarden.cli.lookup.selectors import parse_selectors
 from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
-from driftwarden.cli.lookup.states import build_unreadable_report
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.finding_ids import is_finding_id
@@ -26,6 +27,10 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import build_unreadable_report
+
+if TYPE_CHECKING:
+    from driftwarden.reports.storage.s3 import ReportBucket
 
 
 def run_drift(options: DriftOptions) -> int:
@@ -136,12 +141,12 @@ def _report_unreadable_sources(session: CommandSession, search: StackSearch) -> 
     reports = []
     for (kind, region), reason in search.coverage.failures.items():
         placeholder = StackRef(f"({SOURCE_NAMES[kind]} stacks)", region, kind)
-        reports.append(build_unreadable_report(placeholder, reason, session))
+        reports.append(build_unreadable_report(placeholder, reason, session.redactor))
     return reports
 
 
 class _SettingsBuilder:
-    """Builds the scan settings of each source. The deployment's snapshots are looked up at most once."""
+    """Applies the options to the scan settings of each source. The deployment is looked up at most once."""
 
     def __init__(self, session: CommandSession, options: DriftOptions) -> None:
         self._session = session
@@ -161,11 +166,13 @@ class _SettingsBuilder:
         default_undeclared: UndeclaredMode = "drift" if strict else "report"
         rules = load_ignore_rules(source)
 
-        settings = ScanSettings()
-        if strict or options.remediates:
-            settings = self._snapshot_settings
-        elif any(isinstance(rule, IgnoreRule) and rule.by for rule in rules):
-            settings = ScanSettings(find_author=self._snapshot_settings.find_author)
+        uses_snapshots = strict or options.remediates
+        bucket = None
+        if uses_snapshots or any(isinstance(rule, IgnoreRule) and rule.by for rule in rules):
+            bucket = self._bucket
+        settings = build_scan_settings(source, rules, bucket)
+        if not uses_snapshots:
+            settings = replace(settings, compare_snapshot=None)
         return replace(
             settings,
             undeclared=options.undeclared or default_undeclared,
@@ -174,12 +181,11 @@ class _SettingsBuilder:
             follows_cdkd=not strict,
             removes_additions=options.remove_undeclared,
             omits_costly_reads=options.all_stacks and not options.remediates,
-            ignore=rules,
         )
 
     @cached_property
-    def _snapshot_settings(self) -> ScanSettings:
+    def _bucket(self) -> ReportBucket | None:
         # Imported here, because a plain scan of a cdkd stack needs no deployment.
-        from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
+        from driftwarden.cli.lookup.scanner_data import find_reports_bucket
 
-        return add_snapshots(self._session, ScanSettings(), find_reports_bucket(self._session))
+        return find_reports_bucket(self._session)

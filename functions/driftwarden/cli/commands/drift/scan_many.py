@@ -3,7 +3,7 @@
 The reports of a batch are built together, once all its secrets are known. Until then, a stack can get a
 preview, which has no text values and so is safe to print.
 
-A report also accounts for a deploy or a revert that may still be changing the stack's resources.
+A report also accounts for a revert that may still be changing the stack's resources.
 """
 
 from __future__ import annotations
@@ -21,9 +21,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackState
 from driftwarden.reports.display import format_location
 from driftwarden.scan.resource.jobs import ProgressCallback
-from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import BatchScan, PreviewCallback, scan_stacks
-from driftwarden.state.deploy_race import rescan_if_deployed
+from driftwarden.scan.stack import BatchScan, PreviewCallback
 
 
 def scan_sources(
@@ -57,31 +55,27 @@ def _scan_source(
         only, selected = apply_selector(stacks.settings.only, group.stacks)
         settings = replace(stacks.settings, only=only)
         if scan is None:
-            scan = BatchScan(session.clients, settings, session.redactor, session.limits)
+            scan = BatchScan(session.store, session.clients, settings, session.redactor, session.limits)
 
         states = [stack for stack in selected if isinstance(stack, StackState)]
         scan.compare(states, tracker.create_callback(len(selected)), preview)
         batch += selected
 
         if group.ends_batch:
-            yield from _finish_batch(batch, scan, session, settings)
+            yield from _finish_batch(batch, scan, session)
             scan = None
             batch = []
 
 
 def _finish_batch(
-    batch: Sequence[StackState | StackReport],
-    scan: BatchScan,
-    session: CommandSession,
-    settings: ScanSettings,
+    batch: Sequence[StackState | StackReport], scan: BatchScan, session: CommandSession
 ) -> Iterator[StackReport]:
     reports = iter(scan.build_reports())
     for stack in batch:
         if isinstance(stack, StackReport):
             yield stack  # Its state is unreadable, so it was not scanned.
         else:
-            report = _recheck_after_deploy(stack, next(reports), session, settings)
-            yield _note_unconfirmed_reverts(report, session)
+            yield _note_unconfirmed_reverts(next(reports), session)
 
 
 class _ProgressTracker:
@@ -106,27 +100,6 @@ class _ProgressTracker:
                 self._progress(self._done, estimated_total)
 
         return on_progress
-
-
-def _recheck_after_deploy(
-    state: StackState, report: StackReport, session: CommandSession, settings: ScanSettings
-) -> StackReport:
-    """Scan again if the stack was deployed meanwhile, and warn if a deploy may explain the findings."""
-
-    def rescan(newer: StackState) -> StackReport:
-        return scan_stacks(
-            [newer],
-            session.clients,
-            settings=settings,
-            redactor=session.redactor,
-            rate_limiter=session.limits,
-        )[0]
-
-    _, report = rescan_if_deployed(state, report, session.store, rescan)
-    if not report.during_deployment:
-        return report
-    warning = f"the differences may be caused by a deploy: {report.during_deployment}"
-    return replace(report, warnings=(*report.warnings, warning))
 
 
 def _note_unconfirmed_reverts(report: StackReport, session: CommandSession) -> StackReport:

@@ -21,7 +21,8 @@ from driftwarden.cli.lookup.findings import StoredFinding, find_finding, load_st
 from driftwarden.cli.lookup.physical_names import ARN, NamedResource, find_named_resources
 from driftwarden.cli.lookup.resources import get_readable_resource
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
-from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket, open_event_history
+from driftwarden.cli.lookup.scanner_data import find_reports_bucket, open_event_history
+from driftwarden.cli.lookup.scans import build_scan_settings, run_scan
 from driftwarden.cli.lookup.selectors import scan_for_findings
 from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
@@ -43,15 +44,15 @@ from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.names import format_untrusted, join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
-    DeletedResource,
-    LiveResource,
     NotComparedCause,
-    ReadFailure,
+    Outcome,
+    ResourceState,
     StackId,
     StackRef,
     StackState,
-    UnsupportedResource,
 )
+from driftwarden.core.rules.ignore_rules import FileRule
+from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.stack_query import is_pattern
 from driftwarden.findings.model.edits import Author
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
@@ -64,14 +65,9 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.decisions import explain_result
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import scan_single_resource
-from driftwarden.secrets import LiveResolver, mask_value, resolve_baseline
-from driftwarden.secrets.by_path.mask import merge_masks
-from driftwarden.secrets.output.moved import mask_moved_secrets
+from driftwarden.scan.stack import StackScanDetails
+from driftwarden.secrets import mask_value
 from driftwarden.secrets.output.physical_ids import mask_physical_id
 
 _REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket")
@@ -193,12 +189,12 @@ def _explain_resource(
     `name` is a finding's id, which limits the output to that finding, or a name of the resource.
     """
     stack = stored.stack
-    settings = add_snapshots(session, ScanSettings(undeclared="drift", strict=True), bucket)
-
     try:
         source = _open_stack(session, options.target, stored)
+        rules: tuple[FileRule, ...] = ()
         if not options.as_json:
-            settings = replace(settings, ignore=load_ignore_rules(source))
+            rules = load_ignore_rules(source)
+        settings = build_scan_settings(source, rules, bucket)
         logical_id = stored.logical_id or name
         if is_finding_id(logical_id):  # No scanner has stored this finding.
             findings = scan_for_findings(source, stack.ref, settings)
@@ -260,6 +256,20 @@ def _open_stack(session: CommandSession, target: str, stored: StoredFinding) -> 
     return switch_source(session, stack.source)
 
 
+def _scan_resource(
+    session: CommandSession, ref: StackRef, name: str, settings: ScanSettings
+) -> tuple[StackScanDetails, ResourceState]:
+    """Scan one resource as a full scan does, and record the decision about each value."""
+    state = session.store.load(ref)
+    logical_id = get_readable_resource(state, name).logical_id
+    only = ResourceSelector(paths={logical_id: ()})
+    settings = replace(settings, only=only, keeps_details=True, records_decisions=True)
+    (scan,) = run_scan(session, [state], settings)
+    if not scan.results:
+        raise ReadError(f"A deploy has just removed {logical_id} from {ref.name}.")
+    return scan, scan.state.records[logical_id]
+
+
 def _scan(
     session: CommandSession,
     ref: StackRef,
@@ -268,9 +278,8 @@ def _scan(
     stored: StoredFinding,
     bucket: ReportBucket | None,
 ) -> ResourceDetails:
-    state = session.store.load(ref)
-    record = get_readable_resource(state, name)
-    scan = scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
+    scan, record = _scan_resource(session, ref, name, settings)
+    state = scan.state
     (resource,) = scan.report.resources
     if resource.cause is NotComparedCause.READ_FAILED and stored.finding and not scan.report.findings:
         # The stored finding says more than a failed read, and this error makes the caller show it.
@@ -350,28 +359,19 @@ def _print_live_properties(
     Raises:
         ReadError: The resource is deleted, unsupported or unreadable.
     """
-    state = session.store.load(ref)
-    record = get_readable_resource(state, logical_id)
-    access = ReadAccess(region=state.ref.region, clients=session.clients, rate_limiter=RateLimiter())
-    resolver = LiveResolver(session.clients, session.redactor)
-    # The response or an error may contain any of the stack's secrets, which a scan collects.
-    scan = scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
+    scan, record = _scan_resource(session, ref, logical_id, replace(settings, allows_partial_reads=False))
     if record.has_unknown_versions:
         raise ReadError(
             f"The values of {logical_id} are not printed: the events of {ref.name} show which are secret, "
             "and could not be read. Allow cloudformation:DescribeStackEvents, or deploy the stack."
         )
-    baseline = resolve_baseline(record, state, resolver)
-    match read_resource(record, access, state.records, baseline.template_values):
-        case LiveResource(properties):
-            secrets = scan.scanner.collect_secrets(record, baseline, properties)
-            baseline = mask_moved_secrets(baseline, record.resource_type, properties)
-            baseline = replace(baseline, mask=merge_masks(baseline.mask, secrets.version_mask))
-            session.out.print_json(
-                {name: mask_value((name,), value, baseline, record) for name, value in properties.items()}
-            )
-            return SUCCESS
-        case DeletedResource():
-            raise ReadError(f"{logical_id} ({record.resource_type}) of {ref.name} does not exist in AWS.")
-        case UnsupportedResource(reason) | ReadFailure(reason=reason):
-            raise ReadError(f"{logical_id} of {ref.name} could not be read: {reason}")
+    (result,) = scan.results
+    baseline = result.resolved_baseline
+    if result.resource.outcome is Outcome.DELETED:
+        raise ReadError(f"{logical_id} ({record.resource_type}) of {ref.name} does not exist in AWS.")
+    if result.live is None or baseline is None:
+        raise ReadError(f"{logical_id} of {ref.name} could not be read: {scan.report.resources[0].reason}")
+    session.out.print_json(
+        {name: mask_value((name,), value, baseline, result.record) for name, value in result.live.items()}
+    )
+    return SUCCESS

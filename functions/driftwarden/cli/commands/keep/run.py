@@ -18,7 +18,8 @@ from driftwarden.cli.commands.keep import KeepOptions
 from driftwarden.cli.commands.keep.output import print_keep_json, print_keep_text
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
-from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
+from driftwarden.cli.lookup.scanner_data import find_reports_bucket
+from driftwarden.cli.lookup.scans import build_scan_settings, run_scan
 from driftwarden.cli.lookup.selectors import apply_selector, parse_selectors, warn_unmatched_paths
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.lookup.states import load_states
@@ -37,8 +38,7 @@ from driftwarden.keep.no_echo import register_no_echo
 from driftwarden.keep.report import KeepReport, KeepResult, Status, advise_program, patch_template
 from driftwarden.keep.source_lines import read_source_lines
 from driftwarden.reports.display import format_resource
-from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import StackScanDetails, scan_with_details
+from driftwarden.scan.stack import StackScanDetails
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import limit_recursion
@@ -158,11 +158,9 @@ def _scan_selected(session: CommandSession, ref: StackRef, selectors: Sequence[s
         UsageError: `--only` selects no finding.
     """
     state = session.store.load(ref)
-    if not state.is_stable:
-        raise StateError(f"A deploy of {ref.name} is running or has failed. Let it finish, or repair it.")
+    _require_stable(state)
 
-    settings = ScanSettings(strict=True, undeclared="drift", ignore=load_ignore_rules(session))
-    settings = add_snapshots(session, settings, find_reports_bucket(session))
+    settings = build_scan_settings(session, load_ignore_rules(session), find_reports_bucket(session))
     only, _ = apply_selector(parse_selectors(session, ref, selectors, settings), [state])
     nested = []
     if not only:
@@ -170,9 +168,9 @@ def _scan_selected(session: CommandSession, ref: StackRef, selectors: Sequence[s
     readable = [item for item in nested if isinstance(item, StackState)]
     unreadable = [item for item in nested if isinstance(item, StackReport)]
 
-    details, *nested_scans = scan_with_details(
-        [state, *readable], session.clients, settings=settings, redactor=session.redactor
-    )
+    settings = replace(settings, keeps_details=True, allows_partial_reads=False)
+    details, *nested_scans = run_scan(session, [state, *readable], settings)
+    _require_stable(details.state)
     report = details.report
     warn_about_stack(session, report.ref, report.warnings)
     warn_unmatched_paths(session, only, [report])
@@ -187,6 +185,13 @@ def _scan_selected(session: CommandSession, ref: StackRef, selectors: Sequence[s
         not_compared=[resource.logical_id for resource in not_compared],
         nested_reports=[item.report for item in nested_scans] + unreadable,
     )
+
+
+def _require_stable(state: StackState) -> None:
+    if not state.is_stable:
+        raise StateError(
+            f"A deploy of {state.ref.name} is running or has failed. Let it finish, or repair it."
+        )
 
 
 def _check_selection(

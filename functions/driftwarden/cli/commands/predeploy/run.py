@@ -13,7 +13,8 @@ from typing import Final
 
 from driftwarden.cli.commands.predeploy import PredeployOptions
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
-from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
+from driftwarden.cli.lookup.scanner_data import find_reports_bucket
+from driftwarden.cli.lookup.scans import build_scan_settings
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.lookup.states import load_states
 from driftwarden.cli.session import CommandSession, create_session
@@ -26,7 +27,6 @@ from driftwarden.predeploy.check import check_deployment
 from driftwarden.predeploy.formats import format_text, render_json, render_markdown
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.report import StackPrediction, compute_exit_code
-from driftwarden.scan.settings import ScanSettings
 from driftwarden.state.cloudformation.api import StackApi
 
 _NO_SNAPSHOT: Final = "Without a snapshot, undeclared edits that an earlier deploy captured are not checked."
@@ -106,21 +106,21 @@ def _check_deployed(
     if not states:
         return results
 
-    settings = ScanSettings(strict=True, undeclared="drift", ignore=load_ignore_rules(session))
+    rules = load_ignore_rules(session)
     bucket = find_reports_bucket(session)
-    if bucket is None and session.store.kind is SourceKind.CDKD:
-        states = [replace(state, warnings=(*state.warnings, _NO_SNAPSHOT)) for state in states]
     with session.out.show_progress("reading") as progress:
-        results += check_deployment(
+        checked = check_deployment(
             roots,
             states,
             session.store,
             session.clients,
-            settings=add_snapshots(session, settings, bucket),
+            settings=build_scan_settings(session, rules, bucket),
             redactor=session.redactor,
             progress=progress,
         )
-    return results
+    if bucket is None and session.store.kind is SourceKind.CDKD:
+        checked = [replace(stack, warnings=(*stack.warnings, _NO_SNAPSHOT)) for stack in checked]
+    return results + checked
 
 
 def _list_deployed(session: CommandSession, root: StackRef) -> Sequence[StackRef]:

@@ -12,8 +12,8 @@ from datetime import datetime
 from typing import Final
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Gap, Kind, RedactedResource, StackReport, counts_as_drift
-from driftwarden.core.model import ABSENT, Outcome, StackState
+from driftwarden.core.findings import Gap, Kind
+from driftwarden.core.model import ABSENT, StackState
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
@@ -25,7 +25,6 @@ from driftwarden.scan.snapshots.values.correct_values import (
     hash_unordered,
 )
 from driftwarden.scan.snapshots.values.deployments import identify_resource
-from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
 _REASON: Final = "a deploy is running, and the last scan before it found this value correct"
@@ -42,7 +41,7 @@ def mark_outdated_values(
         evidence = find_earlier_value(item, result, stored, state)
         if origins.find(result, [item], evidence).is_deploy:
             paths.append(item.path)
-    return replace(result, resource=replace(result.resource, outdated_paths=tuple(paths)))
+    return replace(result, outdated_paths=tuple(paths))
 
 
 def find_earlier_value(
@@ -76,26 +75,16 @@ def has_correct_hash(stored: ResourceSnapshot, name: str) -> bool:
     )
 
 
-def omit_outdated_values(report: StackReport, redactor: Redactor) -> StackReport:
-    """Return a report from during a deployment, with a gap in place of each finding in `outdated_paths`."""
-    outdated = {(item.logical_id, path) for item in report.resources for path in item.outdated_paths}
-    findings = tuple(f for f in report.findings if f.suppression or (f.logical_id, f.path) not in outdated)
-    drifted = {finding.logical_id for finding in findings if counts_as_drift(finding, report.policy)}
-
-    def add_gaps(resource: RedactedResource) -> RedactedResource:
-        if not resource.outdated_paths:
-            return resource
-        if resource.logical_id in drifted:
-            outcome = Outcome.DRIFTED
-        elif resource.cause:
-            outcome = Outcome.NOT_COMPARED
+def omit_outdated_values(result: ResourceScanResult) -> ResourceScanResult:
+    """Return a result from during a deploy, with a gap in place of each difference in `outdated_paths`."""
+    kept = []
+    gaps = list(result.resource.gaps)
+    for item in result.differences:
+        if item.suppression or item.path not in result.outdated_paths:
+            kept.append(item)
         else:
-            outcome = Outcome.CLEAN
-        gaps = [Gap(path=path, reason=_REASON) for path in resource.outdated_paths]
-        return redactor.redact_resource(replace(resource, gaps=(*resource.gaps, *gaps), outcome=outcome))
-
-    resources = tuple(map(add_gaps, report.resources))
-    return replace(report, findings=findings, resources=resources)
+            gaps.append(Gap(path=result.mask_path(item), reason=_REASON))
+    return replace(result, differences=tuple(kept), resource=replace(result.resource, gaps=tuple(gaps)))
 
 
 def was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[str, str]) -> bool:

@@ -9,8 +9,8 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import DriftPolicy, Gap, Kind, StackReport
-from driftwarden.core.model import UNKNOWN, NotComparedCause, Outcome
+from driftwarden.core.findings import Gap, Kind
+from driftwarden.core.model import UNKNOWN
 from driftwarden.scan.snapshots.deploys.outdated_values import (
     mark_outdated_values,
     omit_outdated_values,
@@ -22,7 +22,6 @@ from tests.support.scan.snapshots import (
     MONDAY,
     REFERENCE,
     ROLE,
-    SHOP,
     TIMEOUT,
     TUESDAY,
     Scan,
@@ -147,11 +146,7 @@ class TestRunningDeploys:
             Difference(path=(TIMEOUT,))
         )
         assert (
-            bool(
-                mark_outdated_values(
-                    scan.result, stored, scan.scanner.state, scan.origins
-                ).resource.outdated_paths
-            )
+            bool(mark_outdated_values(scan.result, stored, scan.scanner.state, scan.origins).outdated_paths)
             is is_outdated
         )
 
@@ -161,29 +156,14 @@ class TestRunningDeploys:
         )
         assert not mark_outdated_values(
             scan.result, self.BEFORE, scan.scanner.state, scan.origins
-        ).resource.outdated_paths
+        ).outdated_paths
 
     @pytest.mark.parametrize(
-        ("others", "fields", "outcome"),
-        [
-            ([], {}, Outcome.CLEAN),
-            ([], {"cause": NotComparedCause.REFUSED}, Outcome.NOT_COMPARED),
-            ([Difference(path=("DelaySeconds",))], {}, Outcome.DRIFTED),
-            ([Difference(path=(TIMEOUT,), suppression=BY_RULE)], {}, Outcome.CLEAN),
-            ([], {"outdated_paths": (), "outcome": Outcome.SKIPPED}, Outcome.SKIPPED),
-        ],
+        "other", [Difference(path=("DelaySeconds",)), Difference(path=(TIMEOUT,), suppression=BY_RULE)]
     )
-    def test_report_has_a_gap_in_its_place(self, others: Any, fields: Any, outcome: Outcome) -> None:
-        scan = Scan({}, {})
-        redactor = scan.scanner.resolver.redactor
-        resource = replace(scan.result.resource, **{"outdated_paths": ((TIMEOUT,),), **fields})
-        outdated = [Difference(path=path) for path in resource.outdated_paths]
-        report = StackReport(
-            ref=SHOP,
-            findings=tuple(map(scan.result.redact, (*outdated, *others))),
-            resources=(redactor.redact_resource(resource),),
-            policy=DriftPolicy(strict=True),
-        )
-        report = omit_outdated_values(report, redactor)
-        (found,) = report.resources
-        assert (found.outcome, len(found.gaps), len(report.findings)) == (outcome, len(outdated), len(others))
+    def test_result_has_a_gap_in_its_place(self, other: Difference) -> None:
+        differences = (Difference(path=(TIMEOUT,)), other)
+        result = replace(Scan({}, {}).result, differences=differences, outdated_paths=((TIMEOUT,),))
+        result = omit_outdated_values(result)
+        assert result.differences == (other,)
+        assert [gap.path for gap in result.resource.gaps] == [(TIMEOUT,)]
