@@ -48,6 +48,7 @@ from driftwarden.state.lock import LockStatus
 from driftwarden.state.source import StackSource
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
+_OUTDATED_WARNING: Final = "a deploy is running, so the values that it has yet to update were not compared"
 _MAX_RESCANS: Final = 3
 _DEPLOYED_REPEATEDLY: Final = LockStatus(activity="it was deployed during every scan attempt")
 
@@ -391,11 +392,13 @@ def _evaluate_stack(stack: _ComparedStack, settings: ScanSettings, usage: RuleUs
     evaluator = _create_evaluator(scanner, settings, usage)
     masks_more = mask_unread_secrets(state, found, redactor)
 
+    warnings = list(state.warnings)
     included = found
     is_unsettled = _is_unsettled(state, found, strict=settings.strict)
     if _has_outdated_values(stack) and not settings.follows_cdkd:
         included = list(map(omit_outdated_values, found))
         is_unsettled = True
+        warnings.append(_OUTDATED_WARNING)
     if not settings.includes_unsettled:
         # A failed cdkd update may have changed these properties, so list them as not compared.
         included = [exclude_unsettled(result, strict=settings.strict) for result in included]
@@ -404,7 +407,6 @@ def _evaluate_stack(stack: _ComparedStack, settings: ScanSettings, usage: RuleUs
     ordered = sorted((*results, *unread), key=lambda result: result.record.logical_id)
     findings = tuple(finding for result in ordered for finding in result.findings)
 
-    warnings = list(state.warnings)
     if stack.lock.activity and not all(finding.suppression for finding in findings):
         warnings.append(f"the differences may be caused by a deploy: {stack.lock.activity}")
     if only:

@@ -176,7 +176,6 @@ def test_declined_question_and_missing_reason_write_nothing(
     assert (declined.status, list_entries(watched)) == (1, [])
 
 
-@pytest.mark.usefixtures("alerts")
 @pytest.mark.parametrize("is_local", [True, False])
 def test_critical_finding_needs_its_id(watched: WatchedStack, tmp_path: Path, *, is_local: bool) -> None:
     options = []
