@@ -65,6 +65,7 @@ def test_drift_produces_alert(
             "source": "template",
             "severity": ANY,
             "status": ANY,
+            "predatesScans": True,
             "update": "new",
             "expected": 30,
             "live": 120,

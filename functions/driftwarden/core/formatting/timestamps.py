@@ -1,9 +1,11 @@
-"""The timestamp format used in all stored documents."""
+"""The timestamp format of all stored documents, and the one that people read."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
+
+from driftwarden.core.formatting.sanitize import escape_controls
 
 Window = tuple[str, str]
 """The time from one timestamp up to, but not including, another."""
@@ -17,6 +19,27 @@ def format_timestamp(value: datetime) -> str:
 def format_precise_timestamp(value: datetime) -> str:
     """Format a UTC datetime as `2025-01-31T08:15:00.250000Z`, for times whose order matters."""
     return f"{value:%Y-%m-%dT%H:%M:%S.%fZ}"
+
+
+def format_time(timestamp: str) -> str:
+    """Format a timestamp for people, as `2025-01-31 08:15 UTC`. Any other text is only escaped."""
+    try:
+        value = parse_timestamp(timestamp)
+        if value.tzinfo:
+            value = value.astimezone(UTC)
+    except (ValueError, OverflowError):
+        return escape_controls(timestamp)
+    return f"{value:%Y-%m-%d %H:%M} UTC"
+
+
+def format_period(first: str, last: str) -> str:
+    """Format two timestamps for people, as `2025-01-31 08:15 to 17:40 UTC`, or as one if they are equal."""
+    start = format_time(first)
+    end = format_time(last)
+    if start == end:
+        return start
+    day, _, _ = start.partition(" ")
+    return f"{start.removesuffix(' UTC')} to {end.removeprefix(f'{day} ')}"
 
 
 def parse_timestamp(text: str) -> datetime:

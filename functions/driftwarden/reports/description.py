@@ -1,0 +1,477 @@
+"""Turns findings into what people read. Emails, chat, digests, the terminal and the pages only lay it out.
+
+An output converts its findings to `FindingDetails`, and `describe_edits` returns one `Entry` for each edit:
+
+    HIGH  Block Public Access is disabled                              rating, title
+    Receipts (AWS::S3::Bucket acme-receipts)                           resource
+      BlockPublicAcls: true -> false                                   describe_change, for each finding
+      BlockPublicPolicy: true -> false
+    Probably by eli (role Admin), 2026-12-30 08:23 UTC, with PutBucketPublicAccessBlock.      sentences
+
+An output that has room for less uses the same parts, such as `describe_author`. All input must be redacted.
+The results have no control characters, but HTML and Markdown must still be escaped.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from driftwarden.compare.severity.leaf_ratings import DEFAULT_SEVERITY
+from driftwarden.core.construct_paths import shorten_path
+from driftwarden.core.finding_status import CERTAINTIES, Certainty, ChangeActor, format_earlier_writers
+from driftwarden.core.findings import Finding, ResourceResult, Suppression, SuppressionKind
+from driftwarden.core.formatting.names import format_count, truncate_list
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.timestamps import format_time
+from driftwarden.core.formatting.truncate import find_excerpt_start, format_json, shorten_middle
+from driftwarden.core.grouping import group_by
+from driftwarden.core.list_diff import diff_lists
+from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.unmanaged import UNMANAGED_PATH
+from driftwarden.reports.sentence import (
+    find_further_reason,
+    format_property,
+    remove_details,
+    summarize_finding,
+)
+
+NOT_SET: Final = "(not set)"
+"""Stands for a missing value where a layout needs both sides."""
+PARTLY_UNDONE: Final = "partly undone"
+
+_NAME_LENGTH: Final = 100
+_PATH_LENGTH: Final = 80
+_VALUE_LENGTH: Final = 48
+_TEXT_LENGTH: Final = 300
+_STATEMENTS_LENGTH: Final = 450
+"""A second statement is left out beyond this, so that a page still has room for the author."""
+_MAX_NAMES: Final = 4
+_AUTHOR_PREFIXES: Final = {"exact": "by", "operation": "probably by", "resource only": "possibly by"}
+_SUPPRESSION_VERBS: Final = {
+    SuppressionKind.RULE: "ignored",
+    SuppressionKind.ACCEPTANCE: "accepted",
+    SuppressionKind.OTHER_STACK: "declared",
+    SuppressionKind.NOT_SELECTED: "ignored",
+}
+
+
+class Excerpt(str):
+    """The shortened JSON text of a value. It is shown as it is."""
+
+    __slots__ = ()
+
+
+@dataclass(frozen=True, slots=True)
+class ResourceName:
+    """The redacted names of a resource. An unknown one is empty."""
+
+    logical_id: str
+    type: str = ""
+    physical_id: str = ""
+    construct_path: str = ""
+
+    @classmethod
+    def from_result(cls, resource: ResourceResult) -> ResourceName:
+        return cls(resource.logical_id, resource.resource_type, resource.physical_id, resource.construct_path)
+
+    @property
+    def name(self) -> str:
+        """The name in the CDK app, such as `Api/Worker`, or else the logical id. Commands accept both."""
+        return shorten_middle(shorten_path(self.construct_path) or self.logical_id, _NAME_LENGTH)
+
+    @property
+    def physical_name(self) -> str:
+        """The name in the AWS console. A queue loses its URL, which mail clients would turn into a link."""
+        return shorten_middle(re.sub(r"^https?://.*/", "", self.physical_id), _NAME_LENGTH)
+
+    def __str__(self) -> str:
+        """Return `Receipts (AWS::S3::Bucket acme-receipts)`."""
+        details = f"{shorten_middle(self.type, _NAME_LENGTH)} {self.physical_name}".strip()
+        if not details:
+            return self.name
+        return f"{self.name} ({details})"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FindingDetails:
+    """What an output knows about a finding. Times are ISO 8601.
+
+    Attributes:
+        path: The printed path; empty for a deleted resource.
+        summary: The result of `summarize_finding`.
+        expected: A JSON value, an `Excerpt`, or ABSENT. So is `live`. An ended finding has neither.
+        differences: Stand for long values, such as `added {"Effect":...}`. `more_differences` counts others.
+        other_accounts: The AWS accounts that only the live value names.
+        seen_at: When a scan found the value. Empty without a finding history, so no author is expected.
+        is_author_late: CloudTrail may still show who made the edit.
+        predates_scans: The resource's first scan already showed the value.
+        is_partly_undone: The last edit only removed access, so its author did not grant what remains.
+        is_unchecked: The last scan could not check the finding.
+        end_reason: Why the finding has ended. `remains_live` is set if its value may still be live.
+        is_transient: The value was gone before a message could tell of it.
+        news: How it differs from the last message, such as `changed again`.
+        notes: Further sentences.
+    """
+
+    id: str
+    resource: ResourceName
+    path: str
+    severity: Severity
+    summary: str
+    expected: Any = ABSENT
+    live: Any = ABSENT
+    differences: Sequence[str] = ()
+    more_differences: int = 0
+    other_accounts: Sequence[str] = ()
+    who: ChangeActor | None = None
+    earlier_writers: Sequence[str] = ()
+    seen_at: str = ""
+    is_author_late: bool = False
+    predates_scans: bool = False
+    is_partly_undone: bool = False
+    is_unchecked: bool = False
+    suppression: Suppression | None = None
+    end_reason: str = ""
+    remains_live: bool = False
+    is_transient: bool = False
+    news: str = ""
+    notes: Sequence[str] = ()
+
+    @classmethod
+    def from_finding(cls, finding: Finding, resource: ResourceResult | None = None) -> FindingDetails:
+        """Convert a finding of a report. `resource` adds the physical id and the construct path."""
+        name = ResourceName(finding.logical_id, finding.resource_type)
+        if resource:
+            name = ResourceName.from_result(resource)
+        details = cls(
+            id=finding.id,
+            resource=name,
+            path=format_path(finding.path),
+            severity=finding.severity,
+            summary=summarize_finding(finding),
+            expected=finding.expected,
+            live=finding.live,
+            suppression=finding.suppression,
+        )
+        status = finding.status
+        if status is None:
+            return details
+        return replace(details, who=status.who, earlier_writers=status.earlier_writers, seen_at=status.since)
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the finding has ended, and its value is gone."""
+        return bool(self.end_reason) and not (self.remains_live or self.is_transient)
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """One edit: the findings of one resource that share their severity rule, author and outcome."""
+
+    findings: Sequence[FindingDetails]
+
+    @property
+    def resource(self) -> ResourceName:
+        return self.findings[0].resource
+
+    @property
+    def level(self) -> SeverityLevel:
+        return self.findings[0].severity.level
+
+    @property
+    def rating(self) -> str:
+        """The severity, such as `HIGH`, `HIGH, not fixed` or `Was high`."""
+        first = self.findings[0]
+        if first.suppression or first.remains_live:
+            return f"{self.level.upper()}, not fixed"
+        return describe_level(self.level, is_over=first.is_over)
+
+    @property
+    def title(self) -> str:
+        """What happened, such as `port 22 is open to the internet`."""
+        first = self.findings[0]
+        if first.is_over:
+            return describe_end([finding.path for finding in self.findings])
+        title = summarize_edit([finding.summary for finding in self.findings])
+        if first.is_partly_undone:
+            return f"{PARTLY_UNDONE}: {title}"
+        return title
+
+    @property
+    def reason(self) -> str:
+        """Why the edit matters, as sentences. Empty if the title says it all."""
+        if self.findings[0].is_over:
+            return ""
+        title = self.title
+        reasons = [describe_reason(finding.severity, title) for finding in self.findings]
+        # A shortened value can lack an account.
+        accounts = dict.fromkeys(account for finding in self.findings for account in finding.other_accounts)
+        if accounts:
+            reasons.append(escape_controls(f"other accounts: {', '.join(accounts)}"))
+        return " ".join(map(to_sentence, dict.fromkeys(filter(None, reasons))))
+
+    @property
+    def who(self) -> ChangeActor | None:
+        """The least certain write, so that the entry is no more certain than any of its findings."""
+        writes = [finding.who for finding in self.findings if finding.who]
+        return max(writes, key=lambda who: (CERTAINTIES.index(who.certainty), who.time), default=None)
+
+    @property
+    def author(self) -> str:
+        """Who made the edit and when, or why that is unknown, as sentences. Empty if it was not looked up."""
+        first = self.findings[0]
+        if first.is_over or (first.suppression and not self.who):
+            return ""
+        sentences = []
+        if self.who and first.is_partly_undone:
+            sentences += [f"{PARTLY_UNDONE} {describe_write(self.who)}", "the rest is from an earlier edit"]
+        elif self.who:
+            sentences.append(describe_write(self.who))
+        elif first.seen_at:
+            sentences.append(f"found {format_time(first.seen_at)}. {_explain_missing_author(first)}")
+        earlier = dict.fromkeys(name for finding in self.findings for name in finding.earlier_writers)
+        if earlier:
+            sentences.append(escape_controls(format_earlier_writers(truncate_list([*earlier], _MAX_NAMES))))
+        return " ".join(map(to_sentence, sentences))
+
+    @property
+    def outcome(self) -> str:
+        """How the edit ended, who accepted it, or that it was not checked, as a sentence. Otherwise empty."""
+        first = self.findings[0]
+        if first.is_transient:
+            return to_sentence(escape_controls(f"it has ended: {first.end_reason}"))
+        if first.suppression:
+            return to_sentence(describe_suppression(first.suppression))
+        if first.end_reason:
+            return to_sentence(shorten_middle(first.end_reason, _TEXT_LENGTH))
+        if first.is_unchecked:
+            return "The last scan could not check it."
+        return ""
+
+    @property
+    def notes(self) -> str:
+        """The further sentences of all findings, each once."""
+        notes = dict.fromkeys(note for finding in self.findings for note in finding.notes)
+        return escape_controls(" ".join(notes))
+
+    @property
+    def sentences(self) -> list[str]:
+        """The reason, the author, the outcome and the notes, without the empty ones."""
+        return [text for text in (self.reason, self.author, self.outcome, self.notes) if text]
+
+
+def describe_edits(findings: Iterable[FindingDetails]) -> list[Entry]:
+    """Group the findings of one stack into entries, in the order of each entry's first finding."""
+    return [Entry(group) for group in group_by(findings, _identify_edit).values()]
+
+
+def _identify_edit(finding: FindingDetails) -> tuple[object, ...]:
+    authors: tuple[str, ...] = ()
+    if finding.who:
+        authors = (finding.who.name, *finding.who.others)
+    rule = (finding.severity.rule, finding.severity.level)
+    state = (finding.is_partly_undone, finding.is_unchecked, finding.is_transient, finding.remains_live)
+    return finding.resource.logical_id, rule, authors, state, finding.suppression, finding.end_reason
+
+
+def summarize_edit(summaries: Iterable[str]) -> str:
+    """Return the title of findings with these summaries. It counts those that the first does not cover."""
+    first, *others = dict.fromkeys(map(remove_details, summaries))
+    title = shorten_middle(first, _TEXT_LENGTH)
+    if others:
+        title += f", and {format_count(len(others), 'more change')}"
+    return title
+
+
+def describe_level(level: SeverityLevel, *, is_over: bool) -> str:
+    """Return `HIGH`, or `Was high` for a value that is gone."""
+    if is_over:
+        return f"Was {level}"
+    return level.upper()
+
+
+def describe_end(paths: Sequence[str]) -> str:
+    """Return the title of ended findings, such as `drift of VisibilityTimeout has ended`."""
+    subject = format_property(paths[0])
+    if len(paths) > 1:
+        subject = format_count(len(paths), "value")
+    return f"drift of {subject} has ended"
+
+
+def describe_reason(severity: Severity, title: str = "") -> str:
+    """Return why a finding has its severity, without what `title` says. The default reason says nothing."""
+    reason = severity.reason.removeprefix(DEFAULT_SEVERITY.reason).removeprefix("; ")
+    if reason and title:
+        reason = find_further_reason(title, severity.rule, reason)
+    return shorten_middle(reason, _TEXT_LENGTH)
+
+
+def describe_author(names: Sequence[str], certainty: Certainty) -> str:
+    """Return `by bob`, `probably by bob (role Admin)`, `possibly by ann or bob`, or `author unknown`.
+
+    No name is cut, because that could leave a session name without its role.
+    """
+    if not names:
+        return "author unknown"
+    shown = list(names[:_MAX_NAMES])
+    if len(names) > _MAX_NAMES:
+        shown.append(f"{len(names) - _MAX_NAMES:,} more")
+    return escape_controls(f"{_AUTHOR_PREFIXES[certainty]} {' or '.join(shown)}")
+
+
+def describe_write(who: ChangeActor) -> str:
+    """Return `probably by bob (role Admin), 2026-12-30 08:23 UTC, with PutRolePolicy`."""
+    author = describe_author([who.name, *who.others], who.certainty)
+    return f"{author}, {format_time(who.time)}, with {escape_controls(who.event)}"
+
+
+def _explain_missing_author(finding: FindingDetails) -> str:
+    if finding.is_author_late:
+        return "The author is not known yet, because CloudTrail can be 15 minutes late"
+    if finding.predates_scans:
+        return "The author is unknown: the edit was made before the first scan"
+    return "The author is unknown"
+
+
+def describe_suppression(suppression: Suppression) -> str:
+    """Return `accepted by ARN, TIME, until DATE: "reason"`, without the parts that are not set."""
+    if tool := suppression.managed_by:
+        return escape_controls(f"a routine change in a stack managed by {tool} ({suppression.reason})")
+    if suppression.recheck_at:
+        return f"{suppression.reason}, checked again after {format_time(suppression.recheck_at)}"
+    text = _SUPPRESSION_VERBS[suppression.kind]
+    if suppression.by:
+        text += f" by {suppression.by.removeprefix('ignore ')}"
+    if suppression.author:
+        text += f" as a value of role {suppression.author}"
+    if suppression.at:
+        text += f", {format_time(suppression.at)}"
+    if suppression.expires:
+        text += f", until {suppression.expires}"
+    elif suppression.kind is SuppressionKind.ACCEPTANCE:
+        text += ", with no expiry"
+    if suppression.reason:
+        # The reason is free text. Quotes keep it apart from our own statements.
+        text += f": {format_json(shorten_middle(suppression.reason, _TEXT_LENGTH))}"
+    return escape_controls(text)
+
+
+def describe_change(finding: FindingDetails) -> str:
+    """Return one line such as `Timeout: 3 -> 30` or `Tags.team: added "ops"`. A deleted resource has none."""
+    path = shorten_middle(finding.path, _PATH_LENGTH)
+    if finding.differences:
+        values = _join_differences(finding.differences, finding.more_differences)
+    else:
+        values = describe_values(path, finding.expected, finding.live)
+    if finding.path == UNMANAGED_PATH and not values:
+        path = ""
+    text = ": ".join(filter(None, (path, values)))
+    if finding.news:
+        text += f" ({finding.news})"
+    return text.strip()
+
+
+def describe_values(path: str, before: Any, after: Any) -> str:
+    """Return `3 -> 30`, or what was added and removed. Long values are cut near their first difference."""
+    if before is ABSENT and after is ABSENT:
+        return ""
+    if before is ABSENT:
+        return describe_elements("added", [omit_repeated(path, after)])
+    if after is ABSENT:
+        return describe_elements("removed", [omit_repeated(path, before)])
+
+    old, new = map(_format_value, align_types(before, after))
+    if max(len(old), len(new)) <= _VALUE_LENGTH:
+        return f"{old} -> {new}"
+    if isinstance(before, list) and isinstance(after, list):
+        removed, added = diff_lists(before, after)
+        # Objects on both sides are often one edited element, which the excerpts show better.
+        if bool(removed) != bool(added):
+            return describe_elements("added", added) or describe_elements("removed", removed)
+    start = find_excerpt_start(old, new)
+    return f"{_cut(old, start)} -> {_cut(new, start)}"
+
+
+def describe_elements(verb: str, values: Sequence[Any], omitted: int = 0) -> str:
+    """Return `added VALUE and 2 more`, or "" without values. `omitted` counts those that `values` lacks."""
+    if not values:
+        return ""
+    text = verb
+    if values[0] is not ABSENT:
+        text += f" {_cut(_format_value(values[0]), 0, 2 * _VALUE_LENGTH)}"
+    if more := len(values) - 1 + omitted:
+        text += f" and {more:,} more"
+    return text
+
+
+def omit_repeated(path: str, value: Any) -> Any:
+    """Return an added or removed element without what its printed path says, or ABSENT if that is all.
+
+    For example, the path of a managed policy ends with its ARN, and that of a traffic rule with its ports.
+    """
+    if isinstance(value, str) and path.endswith((f".{value}", f".{format_json(value)}")):
+        return ABSENT
+    if isinstance(value, Mapping) and "IpProtocol" in value:
+        rest = {name: item for name, item in value.items() if name == "Description" or str(item) not in path}
+        return rest or ABSENT
+    return value
+
+
+def align_types(first: Any, second: Any) -> tuple[Any, Any]:
+    """Return `10` and `30` for `"10"` and `30`. A template may have any number or flag as text."""
+    parsed_first = _parse_like(first, second)
+    parsed_second = _parse_like(second, first)
+    if parsed_first == parsed_second:  # The types are the difference.
+        return first, second
+    return parsed_first, parsed_second
+
+
+def _parse_like(value: Any, other: Any) -> Any:
+    if isinstance(value, str) and isinstance(other, int | float):
+        parsed = parse_excerpt(value)
+        if isinstance(parsed, int | float):
+            return parsed
+    return value
+
+
+def parse_excerpt(text: str) -> Any:
+    """Return the value of a stored JSON text, or an `Excerpt` if the text was cut."""
+    try:
+        return json.loads(text)
+    except (ValueError, RecursionError):
+        return Excerpt(text)
+
+
+def to_sentence(clause: str) -> str:
+    """Return a clause with a capital letter and a full stop."""
+    return f"{clause[:1].upper()}{clause[1:].removesuffix('.')}."
+
+
+def _join_differences(differences: Sequence[str], omitted: int) -> str:
+    shown = differences
+    if sum(map(len, shown)) > _STATEMENTS_LENGTH:
+        shown = shown[:1]
+    text = escape_controls("; ".join(shown))
+    if more := len(differences) - len(shown) + omitted:
+        text += f" and {format_count(more, 'more statement')}"
+    return text
+
+
+def _format_value(value: Any) -> str:
+    if isinstance(value, Excerpt):
+        return escape_controls(value)
+    return format_json(value)
+
+
+def _cut(text: str, start: int, length: int = _VALUE_LENGTH) -> str:
+    excerpt = text[start : start + length]
+    if start:
+        excerpt = f"...{excerpt}"
+    if len(text) > start + length:
+        excerpt += "..."
+    return excerpt
