@@ -11,8 +11,8 @@ from scripts.demo.sample_stack import EDITED_VALUES, SampleStack
 from scripts.demo.walkthrough import CheckFailed, Inbox, ProgressPrinter, Walkthrough, format_message
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.edits import EDITS, apply_edits
-from scripts.emulator.event_history import ALICE, BOB
-from scripts.emulator.orders import ORDERS, deploy_orders, set_variables
+from scripts.emulator.event_history import ALICE, BOB, TAGGING_JOB
+from scripts.emulator.orders import ORDERS, deploy_orders, set_tags, set_variables
 from scripts.emulator.sample_stacks import SampleStacks
 from scripts.emulator.server import ROOT, Emulator
 
@@ -116,23 +116,30 @@ def _revert_one_finding(walkthrough: Walkthrough) -> None:
 def _show_digest(emulator: Emulator, deployment: Deployment, walkthrough: Walkthrough) -> None:
     progress = walkthrough.progress
     progress.print_step(
-        f"Edit {ORDERS} before each of three scheduled scans. Only an author's first edit alerts"
+        f"Edit {ORDERS} before each of three scheduled scans. Only a tool's repeat sends no alert"
     )
-    alerts = []
-    for level in ("debug", "trace", "error"):
-        _set_log_level(emulator, progress, level)
-        alerts.append(deployment.scan(ORDERS, scheduledTime=datetime.now(UTC).isoformat())["alerted"])
-    if alerts != [True, False, False]:
-        raise CheckFailed(f"Only the first scan should have alerted: {alerts}")
+    _set_log_level(emulator, progress, "debug")
+    alerts = [_run_scheduled_scan(deployment)]
+    for value in ("41", "42"):
+        set_tags(emulator.for_author(TAGGING_JOB), CostCenter=value)
+        progress.print_detail(f"{TAGGING_JOB} edits {ORDERS}/Worker: set the tag CostCenter to {value}")
+        alerts.append(_run_scheduled_scan(deployment))
+    if alerts != [True, True, False]:
+        raise CheckFailed(f"Only the first two scans should have alerted: {alerts}")
 
-    progress.print_step("Send the daily digest now. It has the other edits, and open critical findings")
+    progress.print_step("Send the daily digest now. It has that repeat, and open critical findings")
     response = deployment.send_digest()
     if not response.get("sent"):
         raise CheckFailed(f"No digest was sent: {response}")
     digest = walkthrough.inbox.wait_for("The digest", lambda body: body.get("kind") == "digest")
     walkthrough.print_message("on-call", digest)
-    if "LOG_LEVEL" not in format_message(digest):
-        raise CheckFailed("The digest lacks the edits.")
+    if "CostCenter" not in format_message(digest):
+        raise CheckFailed("The digest lacks the repeated edit.")
+
+
+def _run_scheduled_scan(deployment: Deployment) -> bool:
+    """Return whether the scan alerted."""
+    return bool(deployment.scan(ORDERS, scheduledTime=datetime.now(UTC).isoformat())["alerted"])
 
 
 def _accept_and_ignore(walkthrough: Walkthrough, orders_ids: list[str]) -> None:

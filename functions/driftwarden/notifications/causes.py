@@ -24,6 +24,8 @@ from driftwarden.reports.document import Notice
 
 ENDED_PROBLEM: Final = "ended"
 """The `Cause.rule` of a problem that has ended."""
+UNNAMED_TOOL: Final = ""
+"""In `Update.new_tools`, an author that is not known yet, and may be a tool."""
 
 Change: TypeAlias = Literal[
     "new", "changed", "raised", "ended", "transient", "destroyed", "notice", "attributed", "unchanged"
@@ -121,6 +123,7 @@ class Update:
         needs_no_message: Another alert announces it, such as that about a new rule. It is only recorded.
         changes: The revisions that it stands for. None if it is always sent at once.
         notes: Sentences about the authors of the finding's unsent edits.
+        new_tools: The names of the tools that become known authors through its alert.
         value_id: Identifies the value that a page is about.
         exit_status: The combined status of its stack's open findings.
     """
@@ -137,6 +140,7 @@ class Update:
     needs_no_message: bool = False
     changes: FindingChanges | None = None
     notes: tuple[str, ...] = ()
+    new_tools: tuple[str, ...] = ()
     is_from_first_scan: bool = False
     variant: str = ""
     other_accounts: tuple[str, ...] = ()

@@ -35,11 +35,13 @@ class FindingChange:
         reason: See `QueuedChange`.
         identities: The `Writer.key` of each writer, and `UNKNOWN_AUTHOR` if one cannot be named. An AWS
             service (see `Writer.is_service`) is left out, so it is never a new or a known author.
+        tools: Those of `identities` that are a tool's role. No other author becomes known.
         overwritten: Those of `identities` whose value another writer replaced before the scan.
         previous_identities: Those that set the value which this change replaced.
         names: The writers as messages name them.
         is_pending: Event history may still add to `identities`.
         may_have_bystander: A later record may still show that one of them did not write the property.
+        predates_scans: See `Author.predates_scans`.
         is_by_service: So far, an AWS service is the only writer, and it is known to have made the change.
         can_wait: The next lookup comes soon enough to wait for that.
         is_named_late: Its high or critical alert named no author, so the digest does that.
@@ -57,11 +59,13 @@ class FindingChange:
     summary: str = ""
     reason: str = ""
     identities: tuple[str, ...] = ()
+    tools: tuple[str, ...] = ()
     overwritten: tuple[str, ...] = ()
     previous_identities: tuple[str, ...] = ()
     names: tuple[str, ...] = ()
     is_pending: bool = False
     may_have_bystander: bool = False
+    predates_scans: bool = False
     is_by_service: bool = False
     can_wait: bool = False
     is_named_late: bool = False
@@ -85,11 +89,11 @@ class FindingChange:
         return not set(self.identities).issubset(self.previous_identities)
 
     @property
-    def remembered_identities(self) -> tuple[str, ...]:
-        """The writers that may be known afterwards. A reset also forgets those whose value it replaced."""
+    def remembered_tools(self) -> tuple[str, ...]:
+        """The tools that may be known afterwards. A reset also forgets those whose value it replaced."""
         if not self.resets_authors:
-            return self.identities
-        return tuple(identity for identity in self.identities if identity not in self.overwritten)
+            return self.tools
+        return tuple(tool for tool in self.tools if tool not in self.overwritten)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -244,11 +248,13 @@ class ChangeReader:
             summary=sys.intern(self._summarize(edit)),
             reason=sys.intern(self._revisions.find_reason(edit)),
             identities=_list_identities(edit),
+            tools=_list_tools(edit),
             overwritten=_list_overwritten(edit),
             previous_identities=_list_value_authors(previous),
             names=_list_names(edit),
             is_pending=edit.is_pending,
             may_have_bystander=edit.author is not None and edit.author.state is AuthorState.PENDING,
+            predates_scans=edit.author is not None and edit.author.predates_scans,
             is_by_service=_is_by_service(edit),
             can_wait=can_wait,
             is_named_late=self._is_named_late(edit),
@@ -308,6 +314,13 @@ def _list_identities(edit: Edit) -> tuple[str, ...]:
     if is_unexplained and not edit.is_pending:
         keys.add(UNKNOWN_AUTHOR)
     return tuple(sorted(keys))
+
+
+def _list_tools(edit: Edit) -> tuple[str, ...]:
+    if edit.author is None:
+        return ()
+    writers = edit.author.identities
+    return tuple(sorted(writer.key for writer in writers if writer.is_tool and not writer.is_service))
 
 
 def _list_overwritten(edit: Edit) -> tuple[str, ...]:

@@ -1,6 +1,6 @@
-"""Remembers the authors that have alerted. No I/O.
+"""Remembers the tools' roles that have alerted. A person or an unknown author is never known. No I/O.
 
-An author is known for one scope and one severity. From high on, the scope is the finding. Below high, it is
+A tool is known for one scope and one severity. From high on, the scope is the finding. Below high, it is
 that property of that resource type in all stacks of one owner.
 
 A fleet keeps all its authors in its own record. A listed stack keeps those from high on in its history, and
@@ -26,14 +26,19 @@ SHARED_LEVELS: Final = (SeverityLevel.MEDIUM, SeverityLevel.LOW)
 RETENTION: Final = timedelta(days=30)
 MAX_ENTRIES: Final = 20_000
 """Limits the stored record to about 1.5 MB. The oldest authors are forgotten, so they alert again."""
-_PENDING_AUTHOR: Final = "pending"
-"""Stands for an author who is not named yet, so that the next edit waits for its own."""
+_PENDING_SUFFIX: Final = " pending"
+"""Marks the key for a stack whose alert could not name its author yet.
+
+The same edit in other stacks waits for its own author. A job that tags 200 stacks just before their scans
+would otherwise send 200 alerts.
+"""
+_KEY_SEPARATOR: Final = " tool "
 
 
 class KnownAuthors:
     """A mutable copy of `SentRecord.known_authors`, without the entries that have expired at `now`.
 
-    An entry's key has two words: the severity, and a hash of the identity.
+    An entry's key is `SEVERITY tool HASH`, with a hash of the identity. Any other key is dropped.
     """
 
     def __init__(self, stored: Mapping[str, Mapping[str, str]], now: str) -> None:
@@ -54,13 +59,17 @@ class KnownAuthors:
         entries = self._scopes.get(_get_scope(update, change.level), {})
         if change.identities:
             return any(_build_key(change.level, identity) in entries for identity in change.identities)
-        return any(_has_level(key, [change.level]) for key in entries)
+        keys = {key for key in entries if _has_level(key, [change.level])}
+        if change.predates_scans:
+            # The edit can have any age, so nothing links it to another whose record is late.
+            return any(not key.endswith(_PENDING_SUFFIX) for key in keys)
+        return bool(keys - {_build_pending_key(update, change)})
 
     def record(self, alerted: Iterable[Update], others: Iterable[Update]) -> None:
         """Apply the changes of recorded updates, in the order in which scans saw them.
 
         Args:
-            alerted: The updates of delivered alerts. The authors of their values become known.
+            alerted: The updates of delivered alerts. The tools that set their values become known.
             others: Those that had no alert now. Their authors only stay known, unless an earlier alert was
                 sent without waiting for them.
         """
@@ -86,12 +95,12 @@ class KnownAuthors:
 
     def _remember(self, update: Update, change: FindingChange, *, was_alerted: bool) -> None:
         entries = self._scopes.setdefault(_get_scope(update, change.level), {})
-        pending_key = _build_key(change.level, _PENDING_AUTHOR)
-        keys = [_build_key(change.level, identity) for identity in change.remembered_identities]
-        if change.is_pending and not (keys or change.is_by_service):
+        pending_key = _build_pending_key(update, change)
+        keys = [_build_key(change.level, tool) for tool in change.remembered_tools]
+        if change.is_pending and not (change.identities or change.is_by_service or change.predates_scans):
             keys = [pending_key]
         elif entries.get(pending_key) == change.seen_at:
-            del entries[pending_key]  # The author is named now, and may be a service.
+            del entries[pending_key]  # The author is named now, and may be no tool.
 
         for key in keys:
             # Who has only undone a value is new to setting one.
@@ -100,7 +109,7 @@ class KnownAuthors:
 
     def _forget_others(self, update: Update, change: FindingChange) -> None:
         """Forget all other authors at each severity, unless they have edited since the change."""
-        own = tuple(map(compute_id, change.remembered_identities))
+        own = tuple(map(compute_id, change.remembered_tools))
         for scope in {_get_scope(update, level) for level in SeverityLevel}:
             entries = self._scopes.get(scope, {})
             self._scopes[scope] = {
@@ -145,8 +154,12 @@ def _iter_changes(updates: Iterable[Update]) -> Iterator[tuple[Update, FindingCh
 
 
 def _build_key(level: SeverityLevel, identity: str) -> str:
-    return f"{level} {compute_id(identity)}"
+    return f"{level}{_KEY_SEPARATOR}{compute_id(identity)}"
+
+
+def _build_pending_key(update: Update, change: FindingChange) -> str:
+    return _build_key(change.level, repr(update.stack)) + _PENDING_SUFFIX
 
 
 def _has_level(key: str, levels: Collection[SeverityLevel]) -> bool:
-    return key.partition(" ")[0] in levels
+    return key.partition(_KEY_SEPARATOR)[0] in levels

@@ -1,7 +1,7 @@
 """Decides whether a change is sent at once or in the next digest. No I/O.
 
 `TimingRule._judge` is the table in `docs/explanation/alerts.md`. For example, a pipeline's first release is
-sent at once, because its author is new. Its later releases go to the digest.
+sent at once, because its role is new. Its later releases go to the digest. A person's edits never do.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from itertools import takewhile
 
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.sent import IN_DIGEST, SentRecord
-from driftwarden.notifications.causes import Update
+from driftwarden.notifications.causes import UNNAMED_TOOL, Update
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 from driftwarden.notifications.known_authors import KnownAuthors
 from driftwarden.notifications.situation import Situation
@@ -72,15 +72,30 @@ class TimingRule:
         return replace(update, alert_record=record, changes=replace(changes, items=items))
 
     def mark_alerted(self, update: Update) -> Update:
-        """Return an update whose record lists the revisions whose authors must be learned later."""
+        """Return an update with its `new_tools`, and the revisions whose authors must be learned later."""
         if update.changes is None or self._situation.is_in_inventory(update):
             return update
         pending = [change.revision for change in update.changes.items if change.is_pending]
+        if tools := self._list_new_tools(update, update.changes):
+            update = replace(update, new_tools=tools)
         if not pending:
             return update
         record = update.alert_record
         record = replace(record, pending_revisions=(*record.pending_revisions, *pending))
         return replace(update, alert_record=record)
+
+    def _list_new_tools(self, update: Update, changes: FindingChanges) -> tuple[str, ...]:
+        """Name the tools whose repeats of the last change go to the digest after this alert."""
+        if not changes.items or self._situation.alerts_every_scan(update):
+            return ()
+        change = changes.items[-1]
+        if change.is_end or change.breaks_rule or change.level is SeverityLevel.CRITICAL:
+            return ()
+        if change.is_pending and not (change.names or change.predates_scans):
+            return (UNNAMED_TOOL,)
+        if change.identities == change.remembered_tools and self._authors.has_new_author(update, change):
+            return change.names
+        return ()
 
     def _judge_all(self, update: Update, changes: FindingChanges) -> Iterator[Timing]:
         last_reset = None
@@ -140,7 +155,7 @@ class TimingRule:
         """A pending author counts as new, unless the change can wait and may be a known author's."""
         if change.is_by_service:
             return False
-        if last_reset and not set(change.identities).issubset(last_reset.remembered_identities):
+        if last_reset and not set(change.identities).issubset(last_reset.remembered_tools):
             return True
         if change.is_pending:
             return not (change.can_wait and self._authors.may_be_known(update, change))

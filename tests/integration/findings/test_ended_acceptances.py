@@ -18,7 +18,6 @@ from tests.support.memory.watched_stack import (
     SNAPSHOT,
     WatchedStack,
 )
-from tests.support.notifications.digests import run_digest
 
 __all__ = ["watched"]
 
@@ -46,13 +45,7 @@ def test_returned_value_is_quiet_and_the_same_edit_is_sent_again(
     assert (watched.scan(only=only), load_suppressed(watched)) == ([], [])
     watched.live[name] = value
     alerts = watched.scan(only=only)
-    if is_event_scan and name in ("Https", "Queue", "Cost", "Function"):
-        # The author is known, and the edit is not critical.
-        (digest,) = run_digest(watched)
-        assert (alerts, digest["updates"]) == ([], {"set": 1})
-        assert [(line["logicalId"], line["path"]) for line in digest["digest"]] == [LOCATIONS[name]]
-    else:
-        assert list_drift(alerts) == [LOCATIONS[name]]
+    assert list_drift(alerts) == [LOCATIONS[name]]
     watched.scan()
     (finding,) = json.loads(watched.objects[watched.get_key(LATEST)])["findings"]
     assert "suppression" not in finding

@@ -205,15 +205,19 @@ class TestRepeatedEditsWithoutAuthor:
     @pytest.fixture(autouse=True)
     def _repeat(self, stack: WatchedStack) -> None:
         stack.is_scheduled = True
-        assert [len(edit(stack, Proxy=value)) for value in (1, 0) * 2] == [1, 0, 0, 0]
+        for value, alerts in [(1, 1), (0, 0)] * 2:
+            stack.wait(1)
+            assert len(edit(stack, Proxy=value)) == alerts
+            stack.wait(1)  # No record arrives, so the author is unknown.
+            assert stack.scan() == []
 
     def test_critical_findings_always_alert(self, stack: WatchedStack) -> None:
         assert all(edit(stack, Ssh=value) for value in (1, 0) * 3)
 
-    def test_digest_has_each_value_and_end(self, stack: WatchedStack) -> None:
-        assert edit(stack, Proxy=2) == []
+    def test_each_value_alerts_and_the_digest_has_each_end(self, stack: WatchedStack) -> None:
+        assert len(edit(stack, Proxy=2)) == 1
         (digest,) = run_digest(stack)
-        assert digest["updates"] == {"set": 2, "undone": 2}
+        assert digest["updates"] == {"undone": 2}
 
 
 def test_every_scan_that_exits_1_or_2_can_alert(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:

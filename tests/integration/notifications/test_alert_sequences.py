@@ -198,7 +198,7 @@ class AlertMachine(RuleBasedStateMachine):
 
     @rule(name=names, fault=st.just(QUEUE_FAULT) | single_faults, digest_fault=digest_faults)
     def repeat_edits(self, name: str, fault: Fault, digest_fault: str) -> None:
-        """A known author's value comes and goes between two digests."""
+        """A value comes and goes between two digests."""
         self.edit(name, 0, "")
         self.undo(name, "")
         self.edit(name, 1, None)
@@ -636,5 +636,5 @@ def test_value_that_came_and_went_survives_each_failure_of_the_digest(
     machine = AlertMachine(create(monkeypatch), Counter())
     for fault in DIGEST_FAULTS:
         machine.repeat_edits("Queue", QUEUE_FAULT, fault)
-    # Only the first edit has an alert.
-    assert machine.totals["changes in digests"] == 4 * len(DIGEST_FAULTS) - 1
+    # Each value has an alert, and each undo is in a digest.
+    assert machine.totals["changes in digests"] == 2 * len(DIGEST_FAULTS)

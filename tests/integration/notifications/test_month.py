@@ -68,7 +68,7 @@ def run_team_month(account: team.TeamAccount, fleet: MemoryFleet) -> dict[int, l
     fleet.wait(24 - datetime.now(UTC).timestamp() / 3600 % 24)
     alerts = {}
     for hour in team.HOURS:
-        fleet.record_writes(**account.advance(hour))
+        fleet.record_writes(**account.advance(hour, fleet.log_write))
         alerts[hour] = fleet.run(0.5, is_scheduled=True)
         fleet.wait(0.5)
     return alerts

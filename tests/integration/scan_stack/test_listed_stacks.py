@@ -15,6 +15,8 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError, EndpointConnectionError
 
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.fleet.report.rows import build_row
 from runtime.environment import ScannerEnvironment
 from runtime.scan_event import ScanEvent
 from scan_stack.context import LambdaInvocation
@@ -49,11 +51,13 @@ class ListedStacks:
 
     Attributes:
         errors: What CloudFormation raises for the requests about a stack, by its name.
+        faults: What a service raises for the requests that contain a text, by that service and text.
     """
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, names: Iterable[str] = NAMES) -> None:
         self.names = list(names)
         self.errors: dict[str, Exception] = {}
+        self.faults: dict[tuple[str, str], Exception] = {}
         self.account = MemoryAccount(monkeypatch)
         self.clock = CloudTrailFleet(self.account, monkeypatch, has_events=False)
         monkeypatch.setattr("time.sleep", lambda _: None)
@@ -117,6 +121,9 @@ class ListedStacks:
         def call(client: Any, operation: str, request: dict[str, Any]) -> Any:
             if error := self.errors.get(request.get("StackName", "")):
                 raise error
+            for (service, text), fault in self.faults.items():
+                if service == client.meta.service_model.service_name and text in f"{operation} {request}":
+                    raise fault
             return send(client, operation, request)
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
@@ -293,7 +300,56 @@ class TestOutage:
         assert SECRET not in str([outputs, stacks.account.objects])
 
 
+class TestMissingAuthor:
+    @pytest.mark.parametrize(
+        ("code", "reason"),
+        [("AccessDenied", "denied; allow cloudtrail:LookupEvents"), ("Throttling", "failed (Throttling)")],
+    )
+    def test_alert_and_status_name_a_failed_lookup(
+        self, stacks: ListedStacks, code: str, reason: str
+    ) -> None:
+        stacks.faults["cloudtrail", ""] = build_client_error(code)
+        stacks.set_timeout("Shop", 45, "Tuner")
+        (alert,) = stacks.scan("Shop")
+        assert reason in alert["text"]
+        assert "minutes late" not in alert["text"]
+        history = FindingHistory.parse(stacks.account.objects[f"findings/{ACCOUNT}/{REGION}/cfn.Shop.json"])
+        assert reason in build_row(history).findings[0].author
+
+    def test_alert_does_not_wait_for_a_denied_lookup(self, stacks: ListedStacks) -> None:
+        stacks.set_timeout("Shop", 45, "Tuner")
+        stacks.scan("Shop")
+        stacks.faults["cloudtrail", ""] = build_client_error("AccessDenied")
+        stacks.set_timeout("Shop", 60, "Tuner")
+        (alert,) = stacks.scan("Shop")
+        assert "digest" not in alert["text"]
+
+    def test_each_first_scan_alerts_and_blames_no_late_record(self, stacks: ListedStacks) -> None:
+        for name in ("Blog", "Wiki"):
+            stacks.account.deploy(name, Queue=build_queue(name))
+            stacks.account.get(name, "Queue")["VisibilityTimeout"] = 45
+        alerts = stacks.scan("Blog", "Wiki")
+        assert len(alerts) == 2
+        for alert in alerts:
+            assert "author unknown. The edit was made before the first scan." in alert["text"]
+            assert "CloudTrail" not in alert["text"]
+
+
 class TestKnownAuthors:
+    def test_person_alerts_in_each_stack_and_for_each_value(self, stacks: ListedStacks) -> None:
+        for seconds in (45, 60):
+            for name in NAMES:
+                stacks.set_timeout(name, seconds, "AWSReservedSSO_Engineer_0123456789abcdef")
+            alerts = stacks.scan()
+            assert [alert["stack"] for alert in alerts] == list(NAMES)
+            assert "digest" not in alerts[0]["text"]
+        assert stacks.scan() == []
+
+    def test_first_alert_about_a_tool_says_where_its_repeats_go(self, stacks: ListedStacks) -> None:
+        stacks.set_timeout("Shop", 45, "Tuner")
+        (alert,) = stacks.scan("Shop")
+        assert "Repeats of such an edit by role Tuner go to the daily digest." in alert["text"]
+
     def test_author_below_high_is_known_in_all_stacks(self, stacks: ListedStacks) -> None:
         for name in NAMES:
             stacks.set_timeout(name, 45, "Tuner")

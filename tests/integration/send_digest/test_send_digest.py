@@ -504,7 +504,14 @@ def test_invalid_event_says_what_to_send(shop: WatchedStack) -> None:
         run_digest(shop, event={"scheduledTime": "today"})
 
 
-def test_later_edits_of_a_scheduled_scan_reach_the_digest(shop: WatchedStack) -> None:
+@pytest.fixture
+def _digest_below_high(shop: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("CONTROL_BUCKET", "control")
+    shop.objects["ignore.toml"] = b'[alerts]\ndigest_below = "high"'
+
+
+@pytest.mark.usefixtures("_digest_below_high")
+def test_deferred_edits_of_a_scheduled_scan_reach_the_digest(shop: WatchedStack) -> None:
     shop.scan()
     alerts = []
     for timeout in (60, 90, 120):
@@ -513,15 +520,15 @@ def test_later_edits_of_a_scheduled_scan_reach_the_digest(shop: WatchedStack) ->
 
     (digest,) = run_digest(shop)
 
-    assert len(alerts) == 1
-    assert "; set 2 times by an unknown author" in digest["text"]
+    assert alerts == []
+    assert "; set 3 times by an unknown author" in digest["text"]
 
 
+@pytest.mark.usefixtures("_digest_below_high")
 def test_queued_change_has_the_reason_for_its_severity(shop: WatchedStack) -> None:
     shop.scan()
-    for timeout in (60, 90):
-        shop.live["Queue"] = timeout
-        shop.scan(scheduledTime=datetime.now(UTC).isoformat())
+    shop.live["Queue"] = 60
+    shop.scan(scheduledTime=datetime.now(UTC).isoformat())
 
     (key,) = list_queue(shop)
     (finding,) = json.loads(shop.objects[HISTORY])["findings"]

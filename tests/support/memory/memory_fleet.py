@@ -10,8 +10,10 @@ from uuid import uuid4
 import pytest
 
 from coordinate_fleet.handler import handler as coordinate
+from driftwarden.core.formatting.timestamps import format_timestamp
 from tests.support import clock
 from tests.support.memory.tool_estate import MemoryAccount
+from tests.support.scan.cloudtrail_records import Record
 
 _BATCH_WINDOW = timedelta(seconds=30)
 Alert = dict[str, Any]
@@ -71,6 +73,12 @@ class MemoryFleet:
         for service, name in operations.items():
             event = {"EventId": str(uuid4()), "EventSource": f"{service}.amazonaws.com", "EventName": name}
             self._writes.append((now, event))
+
+    def log_write(self, record: Record) -> None:
+        """Add a whole record to event history, which names the author of a write that has just happened."""
+        now = datetime.now(UTC)
+        text = json.dumps({**record, "eventTime": format_timestamp(now)})
+        self._writes.append((now, {"CloudTrailEvent": text}))
 
     def receive_alerts(self) -> list[Alert]:
         """Return the alerts since the last call."""

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 import pytest
 from botocore.exceptions import ClientError
 
 from tests.support.cloudformation.fake import FakeCloudFormation
+from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.tool_estate import (
     REGION,
     MemoryAccount,
@@ -17,6 +19,7 @@ from tests.support.memory.tool_estate import (
     build_role,
     build_security_group,
 )
+from tests.support.scan.cloudtrail_records import Record, build_record, build_role_session
 
 
 def to_hour(day: int, hour: int) -> int:
@@ -69,14 +72,14 @@ class TeamAccount(MemoryAccount):
         for name in LASTING_STACKS:
             self._create_stack(name)
 
-    def advance(self, hour: int) -> dict[str, str]:
-        """Make the changes of an hour, and return an operation of each service that was written to."""
+    def advance(self, hour: int, log_write: Callable[[Record], None]) -> dict[str, str]:
+        """Make the changes of an hour, and return an operation of each service that a person wrote to."""
         self._hour = hour
         self._run_pipelines()
         # A deploy's writes are left out. They would only add scans of the unchanged queues of other stacks.
         writes = {}
-        if hour >= FIRST_TAGGING and hour % 24 == FIRST_TAGGING % 24 and self._tag_queues():
-            writes["sqs"] = "TagQueue"
+        if hour >= FIRST_TAGGING and hour % 24 == FIRST_TAGGING % 24:
+            self._tag_queues(log_write)
         if hour in (HOTFIX, HOTFIX_END):
             self.get("Api", "Role")["ManagedPolicyArns"] = [HOTFIX_POLICY] if hour == HOTFIX else []
             self.get("Api", "Function")["MemorySize"] = 1024 if hour == HOTFIX else 256
@@ -129,11 +132,12 @@ class TeamAccount(MemoryAccount):
         for _, physical_id, _ in self._templates.pop(name).values():
             del self.resources[physical_id]
 
-    def _tag_queues(self) -> bool:
-        untagged = [live for live in self._select("SQS::Queue").values() if "tags" not in live]
-        for live in untagged:
-            live["tags"] = {TAG: "unassigned"}
-        return bool(untagged)
+    def _tag_queues(self, log_write: Callable[[Record], None]) -> None:
+        for url, live in self._select("SQS::Queue").items():
+            if "tags" not in live:
+                live["tags"] = {TAG: "unassigned"}
+                record = build_record("sqs", "TagQueue", {"queueUrl": url, "tags": live["tags"]})
+                log_write(record | {"userIdentity": build_role_session("Tagger", ACCOUNT)})
 
     def _read(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         is_affected = operation != "AssumeRole" and any(part in operation for part in _THROTTLED_OPERATIONS)

@@ -56,7 +56,7 @@ class TestFindingsInScope:
     def test_are_sent_on_open_change_and_close(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_clean(), make_drifted("Other", path="DelaySeconds"))
         assert get_logical_ids(timeline.scan(make_drifted(), scope=QUEUE).new) == ["Queue"]
-        assert timeline.scan(make_drifted(aws=90), scope=QUEUE).deferred == ["changed"]
+        assert timeline.scan(make_drifted(aws=90), scope=QUEUE).is_alert_due
         assert timeline.scan(make_clean(), scope=QUEUE).deferred == ["ended"]
 
     def test_are_not_repeated_by_next_full_scan(self, timeline: ScanTimeline) -> None:

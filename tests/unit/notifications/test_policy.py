@@ -94,11 +94,11 @@ def make_notice_step(number: int, expected: str) -> Step:
 
 
 CASES: Final[dict[str, list[Step]]] = {
-    "a new or raised finding is sent once, and its next value is in the digest": [
+    "each value of an unknown author is sent once": [
         Step({"A": MEDIUM}, ["topic: A new medium"]),
         Step({"A": MEDIUM}),
         Step({"A": HIGH}, ["topic: A raised high"]),
-        Step({"A": change_difference(HIGH, live=90)}, ["digest: A changed high"]),
+        Step({"A": change_difference(HIGH, live=90)}, ["topic: A changed high"]),
         Step({"A": CLEAN}, ["digest: A ended high"]),
         Step({"A": CLEAN}),
     ],
@@ -116,9 +116,9 @@ CASES: Final[dict[str, list[Step]]] = {
         Step({"A": CLOSED_URL}, ["topic: A transient critical"]),
         Step({"A": CLOSED_URL}),
     ],
-    "a tag that spreads is in the digest, and so are its ends": [
+    "an unknown author's tag alerts in each stack, and its ends are in the digest": [
         Step({"A": TAG}, ["topic: A new low"]),
-        Step({"B": TAG}, ["digest: B new low"]),
+        Step({"B": TAG}, ["topic: B new low"]),
         Step({"A": CLEAN}, ["digest: A ended low"]),
         Step({}, [], WEEK),
         Step({"B": CLEAN}, ["digest: B ended low"]),
@@ -168,10 +168,10 @@ CASES: Final[dict[str, list[Step]]] = {
         Step({"A": change_difference(MEDIUM, is_foreign=DEPLOYING)}, ["held OTHER_DEPLOY: A new medium"]),
         Step({"A": MEDIUM}, ["topic: A new medium"], MINUTE),
     ],
-    "a value that keeps returning is in the digest": [
+    "an unknown author's value alerts whenever it returns": [
         Step({"A": MEDIUM}, ["topic: A new medium"]),
         Step({"A": CLEAN}, ["digest: A ended medium"]),
-        *2 * [Step({"A": MEDIUM}, ["digest: A new medium"]), Step({"A": CLEAN}, ["digest: A ended medium"])],
+        *2 * [Step({"A": MEDIUM}, ["topic: A new medium"]), Step({"A": CLEAN}, ["digest: A ended medium"])],
     ],
     "a value that a tool may have written waits for its author": [
         Step(

@@ -37,7 +37,9 @@ TAG_EDIT: Final = FindingChanges(
     logical_id="Queue",
     resource_type="AWS::SQS::Queue",
     path="Tags.Team",
-    items=(FindingChange(revision=1, action="set", level=LOW, seen_at=NOW, identities=("Tagger",)),),
+    items=(
+        FindingChange(revision=1, action="set", level=LOW, seen_at=NOW, identities=("Job",), tools=("Job",)),
+    ),
     last_alert=make_sent(None, 0),
 )
 TAG_DELETION: Final = replace(

@@ -12,12 +12,12 @@ from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.findings.authors.recording import MAX_EDITS
-from driftwarden.findings.model.edits import Author, AuthorState, Edit, Writer
+from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState, Edit, Writer
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentRecord
 from driftwarden.findings.tracking.revisions import add_end, add_value
-from driftwarden.notifications.causes import Route
+from driftwarden.notifications.causes import Route, compute_id
 from driftwarden.notifications.changes import ChangeReader, FindingChange
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
@@ -79,6 +79,12 @@ def with_service(step: Edit) -> Edit:
     return replace(step, author=replace(step.author, identities=identities))
 
 
+def with_person(step: Edit) -> Edit:
+    assert step.author
+    identities = (*step.author.identities, Writer(key="Admin/ana", person="ana", role="Admin"))
+    return replace(step, author=Author(state=AuthorState.UNCONFIRMED, identities=identities))
+
+
 def end(state: str) -> Edit:
     return Edit(revision=0, end=state, level=MEDIUM, seen_at=NOW)
 
@@ -86,6 +92,8 @@ def end(state: str) -> Edit:
 TOOL = edit("Tool")
 OTHER = edit("Other")
 UNKNOWN = edit()
+PERSON = with_person(UNKNOWN)
+OLD = late(edit(query=AuthorQuery(seen_at=NOW)))
 SERVICE = by_service()
 EXPOSURE = edit("Tool", level=CRITICAL)
 DEPLOY = end("overwritten")
@@ -169,8 +177,12 @@ SEQUENCES = {
     "pending under a rule": ([ruled(late(UNKNOWN))], "wait"),
     "another role's event under a rule": ([ruled(late(OTHER))], "alert"),
     "two authors": ([TOOL, OTHER, TOOL, OTHER], "alert alert digest digest"),
-    "unknown is an author": ([TOOL, UNKNOWN, UNKNOWN], "alert alert digest"),
-    "no lookup is unknown": ([UNKNOWN, replace(UNKNOWN, author=None)], "alert digest"),
+    "person": ([PERSON, PERSON, high(PERSON), high(PERSON)], "alert alert alert alert"),
+    "person's own undo": ([high(PERSON), high(undo(PERSON)), high(PERSON)], "alert digest alert"),
+    "person beside a tool": ([with_person(TOOL), with_person(TOOL), TOOL], "alert alert digest"),
+    "pending person after a tool": ([PERSON, TOOL, late(PERSON)], "alert alert alert"),
+    "unknown author": ([TOOL, UNKNOWN, UNKNOWN], "alert alert alert"),
+    "no lookup": (2 * [replace(UNKNOWN, author=None)], "alert alert"),
     "one of two writers is new": ([TOOL, edit("Tool", "Other"), OTHER], "alert alert digest"),
     "unread records": ([TOOL, edit("Tool", has_gaps=True)], "alert alert"),
     "alternating severity": ([TOOL, high(TOOL), TOOL, high(TOOL)], "alert alert digest digest"),
@@ -223,7 +235,7 @@ SEQUENCES = {
     "acceptance after an alert": ([TOOL, TOOL, ACCEPT], "alert digest alert"),
     "acceptance": ([TOOL, DEPLOY, TOOL, ACCEPT], "alert digest digest digest"),
     "acceptance at high": (list(map(high, [TOOL, DEPLOY, TOOL, ACCEPT])), "alert digest digest alert"),
-    "pending first author": ([late(UNKNOWN), late(UNKNOWN)], "alert wait"),
+    "pending first author": ([late(UNKNOWN), late(UNKNOWN)], "alert alert"),
     "pending is not unknown": ([UNKNOWN, late(UNKNOWN, can_wait=False)], "alert alert"),
     "pending known author": ([TOOL, late(TOOL)], "alert wait"),
     "pending with a bystander": ([TOOL, late(edit("Tool", "Other"))], "alert wait"),
@@ -281,7 +293,7 @@ def test_no_alert_waits_after_a_late_author_turned_out_to_be_a_service() -> None
     sender = Sender()
     sender.scan(late(UNKNOWN))
     sender.confirm(1, SERVICE)
-    assert [sender.deliver(), sender.scan(late(UNKNOWN))] == ["", "alert"]
+    assert [sender.deliver(), sender.scan(late(UNKNOWN), stack=B)] == ["", "alert"]
 
 
 def test_author_is_known_for_30_days_after_its_last_edit() -> None:
@@ -294,6 +306,42 @@ def test_author_is_known_for_30_days_after_its_last_edit() -> None:
 def test_oldest_author_is_forgotten_when_the_record_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("driftwarden.notifications.known_authors.MAX_ENTRIES", 1)
     assert Sender().scan(TOOL, OTHER, OTHER, TOOL) == "alert alert digest alert"
+
+
+@pytest.mark.parametrize("step", [PERSON, UNKNOWN, late(UNKNOWN)])
+def test_person_that_an_earlier_release_stored_is_not_known(step: Edit) -> None:
+    sender = Sender()
+    sender.scan(TOOL)
+    (scope,) = sender.sent.known_authors
+    stored = {f"medium {compute_id(name)}": NOW for name in ("Admin/ana", "unknown")}
+    sender.sent = SentRecord(known_authors={scope: stored})
+    assert sender.scan(step) == "alert"
+
+
+@pytest.mark.parametrize(
+    ("steps", "situation", "tools"),
+    [
+        ([TOOL], {}, ("role Tool",)),
+        ([late(UNKNOWN)], {}, ("",)),
+        ([OLD], {}, ()),
+        ([UNKNOWN], {}, ()),
+        ([late(PERSON)], {}, ()),
+        ([EXPOSURE], {}, ()),
+        ([ruled(OTHER)], {}, ()),
+        ([high(TOOL), high(undo(OTHER))], {}, ()),
+        ([TOOL, TOOL], {"manual_stacks": {A}}, ()),
+        ([TOOL], {"settings": AlertSettings(every_scan=True)}, ()),
+    ],
+)
+def test_only_the_first_alert_about_a_tool_announces_the_digest(
+    steps: list[Edit], situation: dict[str, Any], tools: tuple[str, ...]
+) -> None:
+    sender = Sender(**situation)
+    sender.scan(*steps[:-1])
+    sender.add(steps[-1])
+    updates = list_updates(sender.histories[A], sender.situation.now)
+    (message,) = decide(updates, sender.sent, sender.situation).messages
+    assert [update.new_tools for update in message.updates] == [tools]
 
 
 def test_digest_makes_no_author_known() -> None:
@@ -316,6 +364,8 @@ def test_inventory_is_immediate_and_makes_no_author_known(first: Edit) -> None:
     ("step", "first", "second", "outcome"),
     [
         (TOOL, {}, {}, "digest"),
+        (PERSON, {}, {}, "alert"),
+        (UNKNOWN, {}, {}, "alert"),
         (high(TOOL), {}, {}, "alert"),
         (TOOL, {}, {"type": "AWS::SNS::Topic"}, "alert"),
         (TOOL, {"path": "Variables.A"}, {"path": "Variables.B"}, "alert"),
@@ -333,6 +383,23 @@ def test_same_author_in_another_stack(
     sender = Sender(fleet="all")
     sender.scan(step, **first)
     assert sender.scan(step, stack=B, **second) == outcome
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "outcome"),
+    [
+        (late(UNKNOWN), late(UNKNOWN), "wait"),
+        (late(PERSON), late(UNKNOWN), "alert"),
+        (OLD, late(UNKNOWN), "alert"),
+        (late(UNKNOWN), OLD, "alert"),
+        (TOOL, OLD, "wait"),
+    ],
+)
+def test_edit_in_another_stack_waits_only_if_a_tool_may_have_made_both(
+    first: Edit, second: Edit, outcome: str
+) -> None:
+    sender = Sender()
+    assert [sender.scan(first), sender.scan(second, stack=B)] == ["alert", outcome]
 
 
 def test_each_owner_gets_the_first_alert() -> None:

@@ -32,6 +32,8 @@ def can_wait_for_author(edit: Edit, before: FindingHistory, evidence: ScanEviden
     author = edit.author
     if author is None or author.confirmed_role or author.query is None:
         return False
+    if author.lookup_error == "denied":
+        return False  # The next lookup will be denied too.
 
     now = evidence.document.finished_at
     next_scan_within = evidence.inputs.next_scan_within

@@ -112,6 +112,7 @@ class Author:
         identities: Everyone who wrote the property since the last scan, the likeliest author first.
         has_gaps: Someone else may have written it, because records were not read or name no resource.
         doubt: Why no author is confirmed.
+        lookup_error: Set if event history could not be read. `doubt` then has the cause and the remedy.
         query: Set while a later lookup can change the result. Without it, the author is final.
     """
 
@@ -120,6 +121,7 @@ class Author:
     identities: tuple[Annotated[Writer, Record()], ...] = ()
     has_gaps: bool = False
     doubt: str = ""
+    lookup_error: Literal["", "denied", "failed"] = ""
     query: Annotated[AuthorQuery, Record()] | None = None
 
     @property
@@ -154,7 +156,12 @@ class Author:
     def lacks_record(self) -> bool:
         """Whether a later lookup may find the write, because no record shows one of the property."""
         has_record = any(writer.certainty != "resource only" for writer in self.writers)
-        return self.state is AuthorState.PENDING and not has_record
+        return self.state is AuthorState.PENDING and not has_record and self.lookup_error != "denied"
+
+    @property
+    def predates_scans(self) -> bool:
+        """Whether the lookup is for a value that the first scan of its resource already showed."""
+        return self.query is not None and not self.query.after
 
     @property
     def description(self) -> str:

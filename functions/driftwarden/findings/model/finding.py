@@ -283,7 +283,17 @@ class TrackedFinding:
         author = self.attribution.author
         if not (self.is_open and author and author.lacks_record):
             return False
+        if author.lookup_error or author.predates_scans:
+            return False
         return not has_elapsed(self.timeline.since, self.timeline.last_seen, EVENT_HISTORY_LAG)
+
+    @property
+    def lookup_problem(self) -> str:
+        """Why the author could not be looked up, with the remedy, as a clause. "" if no lookup failed."""
+        author = self.attribution.author
+        if author and author.lookup_error:
+            return author.doubt
+        return ""
 
     @property
     def author_description(self) -> str:

@@ -66,6 +66,8 @@ def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> Find
     author = ""
     if finding.attribution.who:
         author = finding.attribution.who.summary
+    elif finding.lookup_problem:
+        author = f"someone unknown ({finding.lookup_problem})"
     if earlier := finding.attribution.earlier_writers:
         author = append_earlier_writers(author or "someone unknown", earlier)
     suppression = ""

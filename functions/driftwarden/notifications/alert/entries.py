@@ -141,7 +141,7 @@ class EntryBuilder:
             entry = describe_finding(update.stack, finding, self._loader)
         else:
             entry = _describe_without_history(update)
-        notes = [shorten_middle(note, MAX_TEXT_LENGTH) for note in update.notes]
+        notes = [shorten_middle(note, MAX_TEXT_LENGTH) for note in (*entry.notes, *update.notes)]
         return entry.model_copy(update=self._build_shared_fields(update) | {"notes": notes})
 
     def _build_notice(self, update: Update) -> AlertNotice:

@@ -41,6 +41,10 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
 
     If its details cannot be formatted, the entry still names and rates the finding, and has `missing`.
     """
+    author = finding.attribution.author
+    notes = []
+    if finding.is_open and finding.lookup_problem:
+        notes.append(f"The author could not be checked, because {finding.lookup_problem}.")
     entry = AlertFinding(
         id=finding.get_id(stack),
         logical_id=finding.logical_id,
@@ -53,6 +57,8 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
         state=finding.state,
         status=_shorten_record(finding.status),
         is_author_late=finding.is_author_late,
+        predates_scans=author is not None and not finding.attribution.edited_after,
+        notes=notes,
         kind=finding.kind,
         construct_path=finding.resource.construct_path,
         physical_id=finding.resource.physical_id,

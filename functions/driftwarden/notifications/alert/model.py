@@ -83,6 +83,7 @@ class AlertFinding(AlertEntry):
     state: FindingState
     status: Annotated[FindingStatus, Record(who=StoredActor)] | None = None
     is_author_late: bool = Field(default=False, description="CloudTrail may still show who made the change.")
+    predates_scans: bool = Field(default=False, description="The resource's first scan showed the value.")
     notes: list[_Text] = Field(default=[], description="Sentences that the email prints with the finding.")
     kind: Kind | None = None
     source: Source | None = Field(default=None, description="Where the expected value comes from.")

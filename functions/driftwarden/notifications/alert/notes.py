@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.rules.rule_file import INVALID_FILE
 from driftwarden.notifications.alert.model import AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan
+from driftwarden.notifications.causes import UNNAMED_TOOL
 from driftwarden.notifications.grouping import MESSAGES_PER_ACCOUNT
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.document import Notice
@@ -23,6 +24,7 @@ _INVENTORY_NOTES: Final = (
 )
 _DATE_LENGTH: Final = len("YYYY-MM-DD")
 _WARNING_LENGTH: Final = 200
+_MAX_TOOLS: Final = 3
 
 
 def list_introduction(outline: Outline, sender: str) -> list[str]:
@@ -47,9 +49,10 @@ def list_introduction(outline: Outline, sender: str) -> list[str]:
 
 def list_notes(outline: Outline, kind: AlertKind) -> list[str]:
     """List the lines about what the entries do not show."""
-    notes = []
+    notes = [_describe_repeats(outline)]
     if scan := outline.single_stack_scan:
-        notes.append(f"{_count_other_findings(scan)} {_describe_conditions(scan, kind)}".strip())
+        sentences = (*notes, _count_other_findings(scan), _describe_conditions(scan, kind))
+        notes = [" ".join(filter(None, sentences))]
         if kind in ("accepted", "notice"):
             # The last warnings name the buckets whose rules and acceptances applied.
             notes += (f"Note: {shorten_middle(text, _WARNING_LENGTH)}" for text in scan.report.warnings[-2:])
@@ -65,6 +68,15 @@ def is_rule_file_invalid(outline: Outline) -> bool:
 def format_extent(stacks: int, accounts: int) -> str:
     """Format `200 stacks of 3 accounts`."""
     return f"{format_count(stacks, 'stack')} of {format_count(accounts, 'account')}"
+
+
+def _describe_repeats(outline: Outline) -> str:
+    tools = {name for update in outline.updates for name in update.new_tools}
+    if names := sorted(tools - {UNNAMED_TOOL}):
+        return f"Repeats of such an edit by {join_names(names, _MAX_TOOLS)} go to the daily digest."
+    if tools:
+        return "If the author is a tool's role, its repeats of such an edit go to the daily digest."
+    return ""
 
 
 def _count_other_findings(scan: StackScan) -> str:

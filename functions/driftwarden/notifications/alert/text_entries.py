@@ -86,6 +86,8 @@ def format_author(finding: AlertFinding) -> str:
     if finding.status is None:
         return ""
     text = f"Seen since {finding.status.since}, author unknown."
+    if finding.predates_scans:
+        text += " The edit was made before the first scan."
     if finding.is_author_late:
         text = f"Seen since {finding.status.since}."
     if who := finding.author:

@@ -44,6 +44,10 @@ class EventHistoryError(Exception):
     """CloudTrail could not be read. The message says why."""
 
 
+class LookupDeniedError(EventHistoryError):
+    """The caller lacks cloudtrail:LookupEvents."""
+
+
 class _BudgetExceededError(EventHistoryError):
     """A window has more pages than the budget or the deadline allows."""
 
@@ -200,10 +204,10 @@ class EventHistory:
             return self.clients.retrying_client("cloudtrail", region).lookup_events(**request)
         except (BotoCoreError, ClientError) as error:
             code = get_error_code(error) or type(error).__name__
-            advice = "try again later"
             if code in ACCESS_DENIED_CODES:
-                advice = "allow cloudtrail:LookupEvents"
-            self.error = EventHistoryError(f"CloudTrail lookup failed ({code}); {advice}")
+                self.error = LookupDeniedError("CloudTrail lookup was denied; allow cloudtrail:LookupEvents")
+            else:
+                self.error = EventHistoryError(f"CloudTrail lookup failed ({code}); try again later")
             raise self.error from error
 
 

@@ -39,12 +39,12 @@ class TestAlertPolicy:
             "2026-03-01T01:00:00Z",
         )
 
-    def test_changed_value_goes_to_the_digest(self, timeline: ScanTimeline) -> None:
+    def test_changed_value_of_an_unknown_author_alerts_once(self, timeline: ScanTimeline) -> None:
         timeline.is_manual = False
         timeline.scan(make_drifted())
         changes = timeline.scan(make_drifted(aws=90))
-        assert (changes.is_alert_due, changes.deferred) == (False, ["changed"])
-        assert not timeline.scan(make_drifted(aws=90)).deferred
+        assert (changes.is_alert_due, changes.deferred) == (True, [])
+        assert not timeline.scan(make_drifted(aws=90)).is_alert_due
 
     def test_changed_value_alerts_again_in_a_manual_scan(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())

@@ -46,6 +46,7 @@ from driftwarden.scan.cloudtrail.event_history import (
     MAX_PAGES,
     EventHistory,
     EventHistoryError,
+    LookupDeniedError,
     Record,
 )
 
@@ -169,7 +170,10 @@ class AuthorFinder:
             return self._search(subject, query, known, until)
         except EventHistoryError as error:
             search = Search(query=query, now=self.now, is_deletion=not subject.path)
-            return build_pending_author(rank_identities(known), f"the {error}", search)
+            author = build_pending_author(rank_identities(known), f"the {error}", search)
+            if isinstance(error, LookupDeniedError):
+                return replace(author, lookup_error="denied")
+            return replace(author, lookup_error="failed")
 
     def _search(self, subject: _Subject, query: AuthorQuery, known: Sequence[Writer], until: str) -> Author:
         """Return the author that event history shows. A `known` writer stays until its record is read.
