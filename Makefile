@@ -21,7 +21,7 @@ PYTEST = $(PY) -m pytest -n $(JOBS) --dist loadfile --no-loadscope-reorder --max
 CONFIG ?= infra/watched-stacks.toml
 # `local` bundles the functions for the emulator. `make emulator` writes an environment that sets it.
 DRIFTWARDEN_TARGET ?= lambda
-# Without a configuration, `synth` and `bootstrap` use the example.
+# Without a configuration, `synth` uses the example.
 CDK_CONFIG := $(if $(filter file,$(origin CONFIG)),$(firstword $(wildcard $(CONFIG)) infra/watched-stacks.example.toml),$(CONFIG))
 # Quotes a path, and makes it absolute. Make's own abspath splits a path at its spaces.
 absolute = "$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1"
@@ -57,7 +57,6 @@ FAST_TESTS := tests/unit \
 	tests/integration/scan_stack/test_listed_stacks.py \
 	tests/integration/scan_stack/test_scan_stack_pipeline.py \
 	tests/integration/send_digest \
-	tests/integration/stop_executions \
 	tests/integration/unmanaged/test_unmanaged_rating.py \
 	tests/integration/unmanaged/test_unmanaged_resources.py
 # The test paths in ARGS, which replace those of the target.
@@ -65,7 +64,7 @@ TEST_PATHS = $(filter tests/%,$(ARGS))
 # Only the slow tests need the emulator, the CDK or the IAM simulator.
 SLOW_TEST_PATHS = $(filter-out $(addsuffix %,$(FAST_TESTS)),$(TEST_PATHS))
 
-.PHONY: help setup demo install smoke test test-slow test-all test-uncached test-runtime check lint types style template wheel dist bench mutants synth bootstrap deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
+.PHONY: help setup demo smoke test test-slow test-all test-uncached test-runtime check lint types style wheel dist bench mutants synth deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
 
 help:
 	@echo 'Without an AWS account:'
@@ -76,13 +75,10 @@ help:
 	@echo 'In your AWS account:'
 	@echo '  make smoke      check that Driftwarden works there, with a temporary'
 	@echo '                  deployment; asks first'
-	@echo '  make install    install or upgrade Driftwarden; asks first. For example:'
-	@echo '                  make install EMAIL=you@example.com PARAMETERS=AllowReverts=yes'
 	@echo
 	@echo 'With a configuration file (infra/watched-stacks.toml, or CONFIG=FILE):'
-	@echo '  make bootstrap  prepare an AWS account and region for the CDK, once'
 	@echo '  make synth      write the CloudFormation templates to infra/cdk.out'
-	@echo '  make deploy     create or update the deployment'
+	@echo '  make deploy     create or update the deployment; asks first'
 	@echo '  make destroy    delete the deployment, but not its reports; asks first'
 	@echo
 	@echo 'The targets for contributors are in .github/CONTRIBUTING.md.'
@@ -128,13 +124,7 @@ setup: .venv/.stamp $(EMULATOR_SETUP)
 demo: $(EMULATOR_SETUP)
 	@$(PY) -m scripts.demo $(ARGS)
 
-# Only from make's command line: many shells export EMAIL for git, and an upgrade must not change the address.
-option = $(if $(filter command,$(origin $1)),$2="$$$1")
-install: .venv/.deploy-stamp
-	@exec $(PY) -m scripts.install --target=$(DRIFTWARDEN_TARGET) \
-		$(call option,EMAIL,--email) $(call option,PARAMETERS,--parameters) $(ARGS)
-
-smoke: .venv/.deploy-stamp
+smoke: .tools/.stamp
 	@exec $(PY) -m scripts.smoke --target=$(DRIFTWARDEN_TARGET) $(ARGS)
 
 test: .venv/.stamp $(if $(SLOW_TEST_PATHS),setup)
@@ -164,10 +154,6 @@ style: .venv/.stamp
 	@.venv/bin/lint-imports --no-cache
 	@$(PY) -m scripts.generate --check
 
-template: .venv/.deploy-stamp
-	@echo 'Loading the CDK ...'
-	@$(PY) -m infra.template.build dist/cloudformation $(DRIFTWARDEN_TARGET)
-
 wheel: .venv/.stamp
 	@$(PY) -m scripts.dist --quick
 
@@ -185,9 +171,6 @@ mutants: .venv/.stamp
 
 synth: .tools/.stamp
 	@$(CDK) synth --quiet $(ARGS)
-
-bootstrap: .tools/.stamp
-	@$(CDK) bootstrap $(ARGS)
 
 deploy: .tools/.stamp
 	@$(PY) -m scripts.interruptible infra.manage deploy -c config=$(call absolute,$(CONFIG)) -c target=$(DRIFTWARDEN_TARGET) $(ARGS)

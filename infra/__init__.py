@@ -1,7 +1,4 @@
-"""The CDK app and constructs that deploy Driftwarden.
-
-This package is `infra` in a checkout and `driftwarden_cdk` once installed, so it uses relative imports.
-"""
+"""The CDK app that deploys Driftwarden."""
 
 import os
 from pathlib import Path

@@ -7,6 +7,7 @@ that runs the functions with the local Python.
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import aws_cdk as cdk
@@ -69,11 +70,13 @@ def _disable_four_eyes(config: DeploymentConfig) -> DeploymentConfig:
     return config.model_copy(update={"defaults": defaults})
 
 
-def main() -> None:
-    """Load the configuration and synthesize the deployment."""
+def main(customize: Callable[[cdk.Stack], None] | None = None) -> None:
+    """Load the configuration and synthesize the deployment. `customize` can change the main stack."""
     app = cdk.App()
     try:
-        build_app(app)
+        main_stack = build_app(app)
+        if customize:
+            customize(main_stack)
         check_quotas(Path(app.synth().directory))
     except ConfigurationError as error:
         sys.exit("\n".join(error.lines))

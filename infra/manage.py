@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
@@ -19,26 +19,62 @@ import click
 from botocore.exceptions import WaiterError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DriftwardenError
+from driftwarden.core.model import StackId
 from driftwarden.fleet.deployment.lookup import (
     MEMBER_STACK,
     Deployment,
+    FleetScanTarget,
+    StackScanTarget,
     describe_deployment,
-    stop_running_executions,
     translate_aws_errors,
 )
+from driftwarden.fleet.deployment.region_search import RegionCache
 
+from .bootstrap import (
+    BOOTSTRAP_STACK,
+    QUALIFIER_CONTEXT,
+    NewBootstrapStack,
+    find_qualifier,
+    has_user_qualifier,
+)
+from .cdk_cli import INFRA_DIR, CdkCli
 from .config.layout import is_whole_organization, list_dependent_stacks, list_stack_set_targets
 from .config.models import DeploymentConfig, load_config
 from .config.review import reject_placeholders
-from .migration import copy_retained_data, load_retained_data
 
-_INFRA_DIR: Final = Path(__file__).parent
-_PREVIEW_ARGUMENTS: Final = ("--no-execute", "--execute=false", "prepare-change-set")
+_PREVIEW_ARGUMENTS: Final = re.compile(r"--no-execute|--execute[= ]false|prepare-change-set")
 _NO_DIFFERENCES: Final = re.compile(r"Number of stacks with differences: 0$", re.MULTILINE)
 _FAILED_CREATIONS: Final = ("ROLLBACK_COMPLETE", "ROLLBACK_FAILED")
 _WAITER_CONFIG: Final = {"Delay": 3, "MaxAttempts": 1200}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DeployOptions:
+    """The options of `make deploy`.
+
+    Attributes:
+        context: The CDK context, with `config` and `target`.
+        assembly: The folder for the cloud assembly.
+        app: The command of another CDK app than that in `cdk.json`.
+        cdk_arguments: Further arguments of `cdk deploy`.
+    """
+
+    context: Mapping[str, str]
+    assembly: Path
+    yes: bool = False
+    require_approval: str | None = None
+    app: str | None = None
+    cdk_arguments: Sequence[str] = ()
+
+    @property
+    def is_local(self) -> bool:
+        return self.context.get("target") == "local"
+
+    @property
+    def is_preview(self) -> bool:
+        return bool(_PREVIEW_ARGUMENTS.search(" ".join(self.cdk_arguments)))
 
 
 @click.group()
@@ -51,9 +87,8 @@ def program() -> None:
 @click.option("--profile", help="AWS profile.")
 @click.option("--region", help="AWS region.")
 @click.option("-o", "--output", type=Path, default="cdk.out", help="Folder for the cloud assembly.")
-@click.option("-y", "--yes", is_flag=True, help="Approve the permission changes without asking.")
+@click.option("-y", "--yes", is_flag=True, help="Answer every question with yes.")
 @click.option("--require-approval", metavar="LEVEL", help="Leave the approval to the CDK, stack by stack.")
-@click.option("--copy-from", type=Path, help="Saved description of a deleted deployment whose data to copy.")
 @click.argument("cdk_arguments", nargs=-1, type=click.UNPROCESSED)
 def deploy(
     context: Sequence[str],
@@ -62,57 +97,134 @@ def deploy(
     output: Path,
     yes: bool,
     require_approval: str | None,
-    copy_from: Path | None,
     cdk_arguments: Sequence[str],
 ) -> None:
-    """Run `cdk deploy`, then delete the stacks that the configuration no longer needs."""
-    values = _parse_context(context)
-    config = load_config(_INFRA_DIR / values.get("config", "watched-stacks.toml"))
-    is_local = values.get("target") == "local"
-    _check_target(config, is_local=is_local)
-
+    """Create or update the deployment of a configuration file."""
+    options = DeployOptions(
+        context=_parse_context(context),
+        assembly=INFRA_DIR / output,
+        yes=yes,
+        require_approval=require_approval,
+        cdk_arguments=cdk_arguments,
+    )
+    config = load_config(INFRA_DIR / options.context.get("config", "watched-stacks.toml"))
     clients = Clients(profile=profile, region=region)
-    name = config.defaults.deployment
-    with suppress(DeploymentNotFound):
-        describe_deployment(clients, name).refuse_template()
-    retained = None
-    if copy_from:
-        retained = load_retained_data(clients, copy_from)
+    run_deploy(CdkCli(clients, profile), config, options)
+    if not options.is_preview:
+        _print_next_steps(clients, config, options.assembly, profile)
 
-    profile_option = []
-    if profile:
-        profile_option = ["--profile", profile]
-    common = [f"--context={key}={value}" for key, value in values.items()] + profile_option
-    assembly = _INFRA_DIR / output
 
-    if require_approval:
-        options = [f"--output={assembly}", f"--require-approval={require_approval}"]
-        if yes:
-            options.append("--yes")
-    else:
-        changes = _diff_permissions(assembly, common, clients.region)
-        review_permissions(changes, assembly / "permission-changes.txt", clients, ask=not (yes or is_local))
-        # Deploy the assembly that was reviewed instead of synthesizing another.
-        options = [f"--app={assembly}", "--require-approval=never"]
-    options += _build_deploy_options(clients, config, cdk_arguments)
-    options += [*common, *cdk_arguments]
+def run_deploy(cdk: CdkCli, config: DeploymentConfig, options: DeployOptions) -> None:
+    """Ask all questions, bootstrap if needed, run `cdk deploy`, and delete the stacks that are left over.
 
-    is_preview = any(argument.endswith(_PREVIEW_ARGUMENTS) for argument in cdk_arguments)
-    if is_preview:
-        _run_cdk(["deploy", "--all", *options], clients.region)
+    Raises:
+        click.Abort: The user declined. Nothing was changed.
+        CdkFailed: A CDK command failed.
+        ConfigurationError: The configuration or the bootstrap stack is unusable, or a request failed.
+    """
+    clients = cdk.clients
+    _check_target(config, is_local=options.is_local)
+    _review_removals(clients, config, ask=not (options.yes or options.is_preview))
+
+    context = dict(options.context)
+    bootstrap = None
+    if not has_user_qualifier(context):
+        if qualifier := find_qualifier(clients):
+            context[QUALIFIER_CONTEXT] = qualifier
+        else:
+            bootstrap = _review_bootstrap(clients, config, options)
+
+    arguments = _review_assembly(cdk, options, context)
+    arguments += _build_deploy_options(clients, config, options.cdk_arguments)
+    command = ["deploy", "--all", *arguments, *options.cdk_arguments]
+    if options.is_preview:
+        cdk.run(command)
         return
 
+    if bootstrap:
+        bootstrap.create(cdk)
     prepare_update(clients, config)
-    if retained:
-        # The schedules are in the other stacks, and start a scan as soon as they exist.
-        _run_cdk(["deploy", name, *options], clients.region)
-        click.echo("Copying the data of the previous deployment ...")
-        click.echo(copy_retained_data(retained, describe_deployment(clients, name)))
-    _run_cdk(["deploy", "--all", *options], clients.region)
+    cdk.run(command)
+    name = config.defaults.deployment
+    # The command would otherwise remember that `init` found no deployment.
+    RegionCache(clients.account_id, name).store("")
+    delete_unused_stacks(describe_deployment(clients, name), config)
 
-    deployment = describe_deployment(clients, name)
-    delete_unused_stacks(deployment, config)
-    _print_next_steps(deployment, config, assembly, profile_option)
+
+def _review_removals(clients: Clients, config: DeploymentConfig, *, ask: bool) -> None:
+    """Name what is deployed but no longer in the file, and ask before it is removed."""
+    try:
+        deployment = describe_deployment(clients, config.defaults.deployment)
+    except DeploymentNotFound:
+        return
+    try:
+        removed = _list_removed_tables(deployment, config)
+    except ConfigurationError as error:
+        # The outputs of another version must not prevent an upgrade.
+        click.echo(f"Could not check whether the file still has all deployed stacks and fleets. {error}")
+    else:
+        if not removed:
+            return
+        click.echo("The configuration file no longer has:")
+        for description in removed:
+            click.echo(f"  {description}")
+        click.echo("This deploy ends the scans of those stacks, unless another table covers them.")
+    if ask:
+        click.confirm("Continue?", abort=True)
+
+
+def _list_removed_tables(deployment: Deployment, config: DeploymentConfig) -> list[str]:
+    own_account = deployment.clients.account_id
+    listed = {StackId.from_ref(table.ref, table.identity.account or own_account) for table in config.stacks}
+    fleets = {table.name for table in config.fleets}
+    removed = []
+    for stack in deployment.list_targets(StackScanTarget):
+        if stack.stack_id not in listed:
+            removed.append(f"stack {stack.name} ({stack.source}, {stack.region}, account {stack.account})")
+    for fleet in deployment.list_targets(FleetScanTarget):
+        if fleet.name not in fleets:
+            removed.append(f"fleet {fleet.name}")
+    return removed
+
+
+def _review_bootstrap(
+    clients: Clients, config: DeploymentConfig, options: DeployOptions
+) -> NewBootstrapStack:
+    """Return the stack to create, once the user has agreed."""
+    if options.is_preview:
+        raise ConfigurationError(
+            f"A change set needs a CDK bootstrap stack. {clients.region} has none, and a preview does not "
+            "create one. To review the templates, run `make synth`."
+        )
+    bootstrap = NewBootstrapStack(clients, config.defaults.permissions_boundary)
+    click.echo(bootstrap.describe())
+    if not options.yes:
+        click.confirm(
+            f"Create {BOOTSTRAP_STACK}, with that administrator role?", abort=True, prompt_suffix=" "
+        )
+    return bootstrap
+
+
+def _review_assembly(cdk: CdkCli, options: DeployOptions, context: Mapping[str, str]) -> list[str]:
+    """Have the permissions approved, now or by the CDK, and return the matching arguments of `cdk deploy`."""
+    synthesis = [f"--context={key}={value}" for key, value in context.items()]
+    synthesis.append(f"--output={options.assembly}")
+    if options.app:
+        synthesis.append(f"--app={options.app}")
+    if options.require_approval:
+        arguments = [*synthesis, f"--require-approval={options.require_approval}"]
+        if options.yes:
+            arguments.append("--yes")
+        return arguments
+
+    click.echo("Building the templates and comparing their permissions with the deployed ones ...")
+    # With --ci, the differences go to stdout, and errors still go to stderr.
+    diff = ["diff", "--security-only", "--method=template", "--no-fail", "--ci", "--no-color"]
+    changes = cdk.capture([*diff, *synthesis])
+    path = options.assembly / "permission-changes.txt"
+    review_permissions(changes, path, cdk.clients, ask=not (options.yes or options.is_local))
+    # Deploy the assembly that was reviewed instead of synthesizing another.
+    return [f"--app={options.assembly}", "--require-approval=never"]
 
 
 def _parse_context(entries: Sequence[str]) -> dict[str, str]:
@@ -129,14 +241,6 @@ def _check_target(config: DeploymentConfig, *, is_local: bool) -> None:
         reject_placeholders(config)
     elif not os.environ.get("AWS_ENDPOINT_URL"):
         raise ConfigurationError("target=local works only on the emulator. Start it with `make emulator`.")
-
-
-def _diff_permissions(assembly: Path, options: Sequence[str], region: str) -> str:
-    """Synthesize into `assembly`, and return the output of `cdk diff --security-only`."""
-    click.echo("Building the templates and comparing their permissions with the deployed ones ...")
-    # With --ci, the differences go to stdout, and errors still go to stderr.
-    diff = ["diff", "--security-only", "--method=template", "--no-fail", "--ci", "--no-color"]
-    return _run_cdk([*diff, f"--output={assembly}", *options], region, capture=True)
 
 
 def _build_deploy_options(
@@ -158,7 +262,7 @@ def _build_deploy_options(
 
 
 def _print_next_steps(
-    deployment: Deployment, config: DeploymentConfig, assembly: Path, profile_option: Sequence[str]
+    clients: Clients, config: DeploymentConfig, assembly: Path, profile: str | None
 ) -> None:
     if config.organization_id:
         click.echo(
@@ -166,9 +270,12 @@ def _print_next_steps(
             "management account, and again whenever it changes. "
             "See docs/guides/several-accounts.md#set-up-the-organization."
         )
-    prefix = f"AWS_REGION={deployment.clients.region} .venv/bin/"
+    arguments = ["scan"]
+    if profile:
+        arguments += ["--profile", profile]
+    prefix = f"AWS_REGION={clients.region} .venv/bin/"
     click.echo(f"\nDeployed. To run the scanners now and see the result:\n\n  {prefix}", nl=False)
-    click.echo(deployment.format_command("scan", *profile_option))
+    click.echo(format_cli_command(config.defaults.deployment, *arguments))
 
 
 def needs_revert_role(clients: Clients, config: DeploymentConfig) -> bool:
@@ -214,33 +321,13 @@ def review_permissions(changes: str, path: Path, clients: Clients, *, ask: bool)
         click.echo_via_pager(changes)
 
 
-def _run_cdk(arguments: Sequence[str], region: str, *, capture: bool = False) -> str:
-    """Run the CDK CLI and exit if it fails. With `capture`, return its standard output."""
-    stdout = None
-    if capture:
-        stdout = subprocess.PIPE
-    result = subprocess.run(  # noqa: S603
-        [_INFRA_DIR.parent / ".tools" / "cdk", *arguments],
-        cwd=_INFRA_DIR,
-        # The CDK must deploy to the region in which unused stacks are deleted afterwards.
-        env={**os.environ, "AWS_REGION": region, "AWS_DEFAULT_REGION": region},
-        stdout=stdout,
-        encoding="utf-8",
-        check=False,
-    )
-    if result.returncode:
-        click.echo(result.stdout or "", nl=False)
-        sys.exit(result.returncode)
-    return result.stdout or ""
-
-
 def prepare_update(clients: Clients, config: DeploymentConfig) -> None:
     """Remove what would make `cdk deploy` fail or hang."""
     try:
         deployment = describe_deployment(clients, config.defaults.deployment)
     except ConfigurationError:
         return  # This is the first deployment, or the CDK reports the same error.
-    if not deployment.main.is_standalone:
+    if not deployment.main.is_own:
         return
     if not config.allows_reverts:
         stop_executions(clients, deployment.main.name)
@@ -256,7 +343,7 @@ def delete_unused_stacks(deployment: Deployment, config: DeploymentConfig) -> No
 
 
 @program.command()
-@click.option("--config", type=Path, default=_INFRA_DIR / "watched-stacks.toml", help="Configuration file.")
+@click.option("--config", type=Path, default=INFRA_DIR / "watched-stacks.toml", help="Configuration file.")
 @click.option("--deployment", "name", help="Name of the deployment, instead of the configured one.")
 @click.option("--profile", help="AWS profile.")
 @click.option("--region", help="AWS region.")
@@ -271,7 +358,7 @@ def destroy(config: Path, name: str | None, profile: str | None, region: str | N
         )
     clients = Clients(profile=profile, region=region)
     deployment = describe_deployment(clients, name or load_config(config).defaults.deployment)
-    if not deployment.main.is_standalone:
+    if not deployment.main.is_own:
         raise ConfigurationError(
             f"{deployment.main.name} was not created by `make deploy`. Nothing was deleted."
         )
@@ -319,11 +406,21 @@ def delete_stacks(clients: Clients, names: Sequence[str]) -> None:
 
 
 def stop_executions(clients: Clients, stack: str) -> None:
-    """Stop the running executions of a stack's state machines."""
+    """Stop the running executions of a stack's state machines.
+
+    A state machine is deleted only when its executions have ended (Step Functions API reference,
+    DeleteStateMachine). A reminder waits for most of the approval timeout, even after a decision.
+    """
+    client = clients.retrying_client("stepfunctions")
+    executions = clients.get_paginator("stepfunctions", "list_executions")
     resources = clients.get_paginator("cloudformation", "list_stack_resources").paginate(StackName=stack)
     machines = "StackResourceSummaries[?ResourceType=='AWS::StepFunctions::StateMachine'].PhysicalResourceId"
     with translate_aws_errors(f"stop the executions of stack {stack}"):
-        stop_running_executions(clients, filter(None, resources.search(machines)))
+        for machine in filter(None, resources.search(machines)):
+            with suppress(client.exceptions.StateMachineDoesNotExist):
+                pages = executions.paginate(stateMachineArn=machine, statusFilter="RUNNING")
+                for arn in list(pages.search("executions[].executionArn")):
+                    client.stop_execution(executionArn=arn, cause="The state machine is being deleted.")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
-"""Invoke each handler once from the shipped archives, with Lambda's Python version and runtime client.
+"""Invoke each handler once from the shipped bundles, with Lambda's Python version and runtime client.
 
 The emulator runs the functions with this machine's Python and its own client, so no other test starts the
-archives. The handlers send their requests to the emulator. On an x86 machine, the layer has x86 builds of
+bundles. The handlers send their requests to the emulator. On an x86 machine, the layer has x86 builds of
 the native packages instead of the shipped arm64 builds.
 """
 
@@ -28,15 +28,15 @@ from infra.assets.bundling import (
     FUNCTIONS_DIR,
     LAMBDA_TARGET,
     BuildTarget,
+    DependencyBundler,
+    SourceBundler,
     find_interpreter,
     install_wheels,
 )
-from infra.template.build import DEPENDENCIES_ARCHIVE, FUNCTIONS_ARCHIVE, write_archives
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 
 _TIMEOUT_SECONDS: Final = 120
 _STATES: Final = f"arn:aws:states:{REGION}:{ACCOUNT}"
-_OWN_ADDRESS: Final = "runtime-api.invalid"
 _BUCKET: Final = "reports"
 _STACK: Final = "Shop"
 
@@ -54,7 +54,7 @@ class RuntimeApi(HTTPServer):
     """Serves one invocation (Lambda Developer Guide, "Using the Lambda runtime API for custom runtimes").
 
     Attributes:
-        event: The event as JSON, with this server's address in place of `_OWN_ADDRESS`.
+        event: The event as JSON.
         result: The handler's response or error as JSON; None until the client has sent one.
     """
 
@@ -62,7 +62,7 @@ class RuntimeApi(HTTPServer):
 
     def __init__(self, event: dict[str, Any]) -> None:
         super().__init__(("127.0.0.1", 0), _RuntimeRequestHandler)
-        self.event = json.dumps(event).replace(_OWN_ADDRESS, self.address)
+        self.event = json.dumps(event)
         self.result: str | None = None
 
     @property
@@ -86,10 +86,6 @@ class _RuntimeRequestHandler(BaseHTTPRequestHandler):
         self.server.result = self.rfile.read(int(self.headers["Content-Length"])).decode()
         self._respond(202, b"", {})
 
-    def do_PUT(self) -> None:
-        """Take the response of a custom resource, which is its real result."""
-        self.do_POST()
-
     def _respond(self, status: int, body: bytes, headers: dict[str, str]) -> None:
         self.send_response(status)
         for name, value in (headers | {"Content-Length": str(len(body))}).items():
@@ -112,7 +108,7 @@ def get_target() -> BuildTarget:
 def install_python(target: BuildTarget) -> str:
     """Return an interpreter of the target's version from PATH, conda-forge or uv, or "" if there is none."""
     prefix = CACHE_DIR / f"conda-python-{target.version}"
-    # The bundler also looks on PATH, to compile the archives.
+    # The bundler also looks on PATH, to compile the bundles.
     os.environ["PATH"] = os.pathsep.join([str(prefix / "bin"), os.environ["PATH"]])
     micromamba = shutil.which("micromamba")
     if micromamba and not prefix.exists():
@@ -121,11 +117,10 @@ def install_python(target: BuildTarget) -> str:
     return find_interpreter(target)
 
 
-def unpack_function(folder: Path, target: BuildTarget) -> str:
-    """Build and unpack the archives, install the runtime client, and return the `PYTHONPATH` of all three."""
-    write_archives(folder, target)
-    shutil.unpack_archive(folder / FUNCTIONS_ARCHIVE, folder / "task")
-    shutil.unpack_archive(folder / DEPENDENCIES_ARCHIVE, folder / "opt")
+def bundle_function(folder: Path, target: BuildTarget) -> str:
+    """Bundle the code and the layer, install the runtime client, and return the `PYTHONPATH` of all three."""
+    SourceBundler(target).try_bundle(str(folder / "task"))
+    DependencyBundler(target).try_bundle(str(folder / "opt"))
     lock_file = ROOT / "scripts" / "runtime-requirements.txt"
     install_wheels(folder / "runtime", target, "--require-hashes", "--requirement", str(lock_file))
     return os.pathsep.join(str(folder / name) for name in ("task", "opt/python", "runtime"))
@@ -187,18 +182,10 @@ def list_invocations() -> Iterator[Invocation]:
         event = {"step": step, "execution": f"{_STATES}:execution:{machine}:missing"}
         yield Invocation(package, event, '"errorType": "UnverifiedInvocationError"')
 
-    deletion = {
-        **dict.fromkeys(("StackId", "RequestId", "LogicalResourceId"), "id"),
-        "RequestType": "Delete",
-        "ResourceProperties": {"StateMachineArns": []},
-        "ResponseURL": f"http://{_OWN_ADDRESS}/response",
-    }
-    yield Invocation("stop_executions", deletion, '"Status": "SUCCESS"')
-
 
 def invoke(python: str, invocation: Invocation, variables: dict[str, str]) -> bool:
     """Run a handler in a new process, and return whether its result is as expected. Prints the outcome."""
-    # Without site-packages, so that only the archives can supply an import.
+    # Without site-packages, so that only the bundles can supply an import.
     command = [python, "-S", "-P", "-m", "awslambdaric", f"{invocation.package}.handler.handler"]
     with tempfile.TemporaryFile("w+") as log, RuntimeApi(invocation.event) as api:
         environment = variables | {"AWS_LAMBDA_RUNTIME_API": api.address}
@@ -222,7 +209,7 @@ def main() -> int:
     """Return 1 if a handler fails or has no invocation, and 0 otherwise, also if the check is skipped."""
     target = get_target()
     if sys.platform != "linux":
-        click.echo("Skipped: the archives contain packages for Linux.")
+        click.echo("Skipped: the bundles contain packages for Linux.")
         return 0
     if not (python := install_python(target)):
         click.echo(
@@ -239,7 +226,7 @@ def main() -> int:
     with Emulator(enforce_iam=False) as emulator:
         variables = emulator.environment | prepare_account(emulator)
         variables |= {
-            "PYTHONPATH": unpack_function(emulator.folder, target),
+            "PYTHONPATH": bundle_function(emulator.folder, target),
             "AWS_LAMBDA_FUNCTION_NAME": "check",
             "AWS_LAMBDA_FUNCTION_MEMORY_SIZE": "512",
             "AWS_LAMBDA_LOG_FORMAT": "JSON",

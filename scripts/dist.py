@@ -1,4 +1,4 @@
-"""Build the wheel, the source distribution and the single template in `dist/`, and check the first two.
+"""Build and check the wheel and the source distribution in `dist/`.
 
 `pyproject.toml` defines the contents, so `pip install .` installs the same files.
 """
@@ -17,8 +17,6 @@ from typing import Any, Final
 
 import click
 
-from infra.template.build import write_template
-
 ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
 UV: Final = Path(sys.executable).with_name("uv")
@@ -27,15 +25,6 @@ MAX_WHEEL_BYTES: Final = 4_500_000
 _REVEAL_TYPE_PROGRAM: Final = """
 from driftwarden import read_back
 reveal_type(read_back)
-"""
-_IMPORT_HANDLERS_PROGRAM: Final = """
-import importlib, pathlib, sys, driftwarden
-functions = pathlib.Path(driftwarden.__file__).parents[1] / "driftwarden_cdk" / "functions"
-sys.path.insert(0, str(functions))
-handlers = list(functions.glob("*/handler.py"))
-assert handlers, f"{functions} has no handlers"
-for handler in handlers:
-    importlib.import_module(f"{handler.parent.name}.handler")
 """
 _RUN_CLI_PROGRAM: Final = """
 import importlib, pathlib, pkgutil, subprocess, sys, botocore.session, driftwarden
@@ -51,11 +40,6 @@ for arguments, expected in (([], "Usage:"), (["--wrong"], "No such option"), (["
     result = subprocess.run([cli, *arguments], capture_output=True, text=True)
     assert expected in result.stdout + result.stderr and "Traceback" not in result.stderr, result
 """
-_SYNTHESIZE_PROGRAM: Final = """
-import pathlib, runpy, driftwarden
-runpy.run_path(str(pathlib.Path(driftwarden.__file__).parents[1] / "driftwarden_cdk/examples/in_your_app.py"))
-assert list(pathlib.Path("out").glob("asset.*")), "nothing was bundled"
-"""
 
 
 def build(folder: Path) -> tuple[Path, Path]:
@@ -69,7 +53,7 @@ def build(folder: Path) -> tuple[Path, Path]:
 
 
 def check_offline(wheel: Path) -> None:
-    """Install only the wheel, then run its CLI and import its handlers with this environment's packages."""
+    """Install only the wheel, then run its CLI with this environment's packages."""
     with tempfile.TemporaryDirectory() as scratch:
         environment = Path(scratch, "venv")
         python = environment / "bin" / "python"
@@ -78,8 +62,7 @@ def check_offline(wheel: Path) -> None:
         # Python does not read the `.pth` files of a folder that is added this way, so the checkout is hidden.
         (packages,) = environment.glob("lib/*/site-packages")
         (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"), encoding="utf-8")
-        for program in (_RUN_CLI_PROGRAM, _IMPORT_HANDLERS_PROGRAM):
-            run_program(python, program, scratch)
+        check_cli(python, scratch)
 
 
 def check_installed(*distributions: Path) -> None:
@@ -100,28 +83,17 @@ def check_installed(*distributions: Path) -> None:
         run(python, "-m", "twine", "check", "--strict", *distributions)
 
 
-def check_extras(wheel: Path) -> None:
-    """Check that `[lambda]` can import the handlers and `[infra]` can synthesize the example app."""
-    for extra, program in (("lambda", _IMPORT_HANDLERS_PROGRAM), ("infra", _SYNTHESIZE_PROGRAM)):
-        with tempfile.TemporaryDirectory() as scratch:
-            python = create_environment(scratch)
-            run(python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", f"{wheel}[{extra}]")
-            run_program(python, program, scratch)
-
-
 def check_lowest_versions(wheel: Path) -> None:
-    """Run the CLI, the handlers and the example app with the lowest versions that the wheel allows."""
+    """Run the CLI with the lowest versions that the wheel allows."""
     metadata = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    extras = metadata["optional-dependencies"]
     # Naming them makes them direct requirements, which uv resolves to their lowest versions.
-    requirements = [*metadata["dependencies"], *extras["lambda"], *extras["infra"]]
+    requirements = metadata["dependencies"]
     with tempfile.TemporaryDirectory() as scratch:
         python = create_environment(scratch)
         # The oldest versions may predate this Python, and then have no wheel for it.
         lowest = ("--resolution=lowest-direct", "--only-binary=:all:")
         run(UV, "pip", "install", "--python", python, *lowest, wheel, *requirements)
-        for program in (_RUN_CLI_PROGRAM, _IMPORT_HANDLERS_PROGRAM, _SYNTHESIZE_PROGRAM):
-            run_program(python, program, scratch)
+        check_cli(python, scratch)
 
 
 def create_environment(folder: str) -> Path:
@@ -131,10 +103,9 @@ def create_environment(folder: str) -> Path:
     return environment / "bin" / "python"
 
 
-def run_program(python: Path, program: str, folder: str) -> None:
-    """Run Python code in `folder`, which is also its home, so that no cached bundle is used."""
-    variables = {"HOME": folder, "CDK_OUTDIR": f"{folder}/out", "AWS_DEFAULT_REGION": "eu-central-1"}
-    run(python, "-c", program, cwd=folder, **variables)
+def check_cli(python: Path, folder: str) -> None:
+    """Import every module and run the command in `folder`, which is also its home."""
+    run(python, "-c", _RUN_CLI_PROGRAM, cwd=folder, HOME=folder, AWS_DEFAULT_REGION="eu-central-1")
 
 
 def run(*command: Any, cwd: str | Path = ROOT, **environment: str) -> str:
@@ -163,10 +134,8 @@ def main(*, quick: bool) -> None:
     shutil.rmtree(DIST, ignore_errors=True)
     wheel, sdist = build(DIST)
     check_installed(wheel, sdist)
-    check_extras(wheel)
     check_lowest_versions(wheel)
-    write_template(DIST / "cloudformation")
-    for distribution in (wheel, sdist, *sorted(DIST.glob("cloudformation/*"))):
+    for distribution in (wheel, sdist):
         print(f"{distribution.relative_to(ROOT)}  {distribution.stat().st_size:,} bytes")
 
 

@@ -39,6 +39,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.deployment_outputs import DIGEST_OUTPUT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
+from driftwarden.core.installation import advise_change
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.text_files import read_text
 from driftwarden.fleet.deployment.lookup import Deployment, find_deployment, translate_aws_errors
@@ -186,7 +187,7 @@ def _build_gate_error(path: Path, machine: str, deployment_name: str) -> UsageEr
         lines.append("Or put your own values in the file, and start the state machine:")
         lines.append(f"aws stepfunctions start-execution {shlex.join(options)}")
     else:
-        advice = deployment.main.installation.advise_value("revert", "true", "yes")
+        advice = advise_change("set `revert` to true")
         lines.append(f"This deployment has no approval gate. To add it, {advice}.")
     return UsageError("\n".join(lines))
 

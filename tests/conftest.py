@@ -18,7 +18,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from driftwarden.cli.lookup import source_search
-from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
+from driftwarden.core.installation import DEPLOYED_ENV_VAR
 from driftwarden.fleet.deployment import region_search
 from driftwarden.fleet.deployment.region_search import CACHE_ENV_VAR
 from driftwarden.scan.read import quotas, scheduler
@@ -143,7 +143,7 @@ def cache_folder() -> Path:
 @pytest.fixture
 def config_file_installation(monkeypatch: pytest.MonkeyPatch) -> None:
     """Give the advice of a function that `make deploy` created."""
-    monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.CONFIG_FILE)
+    monkeypatch.setenv(DEPLOYED_ENV_VAR, "true")
 
 
 @pytest.fixture(scope="session")

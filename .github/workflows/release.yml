@@ -14,7 +14,6 @@ jobs:
     permissions:
       contents: read
     env:
-      # The version of the Lambda runtime. Without it, the archives have no bytecode.
       PYTHON: python3.13
     steps:
       - uses: actions/checkout@v5
@@ -30,10 +29,9 @@ jobs:
           .venv/bin/python -m scripts.release_notes "$GITHUB_REF_NAME" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
             > "$RUNNER_TEMP/release/notes.md"
       - run: make dist
-      # The template refers to its archives by their file names, so do not rename them.
       - name: Collect the assets
         run: |
-          cp dist/*.whl dist/*.tar.gz dist/cloudformation/* "$RUNNER_TEMP/release/assets"
+          cp dist/*.whl dist/*.tar.gz "$RUNNER_TEMP/release/assets"
           cd "$RUNNER_TEMP/release/assets"
           sha256sum -- * > ../SHA256SUMS
           mv ../SHA256SUMS .

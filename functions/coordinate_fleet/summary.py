@@ -26,7 +26,7 @@ from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
-from driftwarden.core.installation import get_installation, join_advice
+from driftwarden.core.installation import advise_change
 from driftwarden.core.model import StackId
 from driftwarden.fleet.discovery.alert_state import AlertState, locate_alert_state
 from driftwarden.fleet.discovery.inventory import FleetMember, MemberAccounts, StackInventory
@@ -214,5 +214,4 @@ def _load_expected_stacks(event: FleetEvent, bucket: ReportBucket, now: str) -> 
 
 def _describe_long_wait(member: FleetMember) -> str:
     cause = f"No run has had time for this stack since {member.due_since}"
-    advice = get_installation().advise("raise max_concurrency", "exclude stacks or regions")
-    return f"{join_advice(cause, advice)}."
+    return f"{cause}; {advise_change('raise max_concurrency')}."

@@ -28,7 +28,6 @@ from request_approval.outcomes import record_outcome
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step
 from runtime.gate_events import RunInput, parse_input
-from runtime.metrics import emit_deployment_metric
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
@@ -91,7 +90,6 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
     # Store the token first, so that approvers can decide as soon as they are notified.
     environment.audit_store.put_approval(approval)
     log_request(environment.bucket, plan.plan, approval)
-    emit_deployment_metric("ApprovalsWanted", environment.deployment)
     _publish_request(environment, notification, plan.plan)
     return {"expiresAt": approval.expires_at}
 

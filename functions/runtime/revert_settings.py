@@ -18,7 +18,7 @@ from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import GateError
 from driftwarden.core.findings import UndeclaredMode
-from driftwarden.core.installation import Installation, get_installation
+from driftwarden.core.installation import advise_change
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
@@ -226,12 +226,6 @@ class RevertEnvironment(FunctionEnvironment):
 
 
 def _advise_allowing_reverts(stack: StackId, tables: list[ConfigTable]) -> str:
-    installation = get_installation(Installation.CONFIG_FILE)
     if any(table.revert for table in tables):
-        return installation.advise(
-            f'add "{stack.source}" to revert_sources of its fleet',
-            installation.advise_value("revert", "yes-with-cdkd"),
-        )
-    return installation.advise(
-        "set revert = true for it or its fleet", installation.advise_additions({"regions": [stack.region]})
-    )
+        return advise_change(f'add "{stack.source}" to revert_sources of its fleet')
+    return advise_change("set revert = true for it or its fleet")

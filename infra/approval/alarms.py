@@ -1,4 +1,4 @@
-"""CloudWatch alarms for the approval gate, as a fallback for missed notifications."""
+"""CloudWatch alarms for failures of the approval gate."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ..scanner.monitoring import create_alarm, create_deployment_metric
 
 
 class GateAlarms(Construct):
-    """Alarms for failed reverts, pending approvals, failed decisions and rejected invocations."""
+    """Alarms for failed reverts, failed decisions and rejected invocations."""
 
     def __init__(
         self,
@@ -29,11 +29,6 @@ class GateAlarms(Construct):
                 "RevertFailed",
                 run.metric_failed(),
                 "A revert failed, at least in part. See the execution for the cause.",
-            ),
-            (
-                "ApprovalWaiting",
-                create_deployment_metric("ApprovalsWanted", deployment),
-                "A revert is awaiting approval. The approvals topic has the details.",
             ),
             (
                 "DecisionFailed",

@@ -13,7 +13,7 @@ from ..iam import approval as approval_iam
 from ..iam.assets import grant_stack_asset_reads
 from ..iam.cloudformation import ALL_STACKS_ARN
 from ..iam.nag import suppress_wildcard_arns
-from ..iam.reads import create_shared_read_policies
+from ..iam.reads import create_shared_read_policies, suppress_secret_patterns
 from ..iam.scanner import STATE_JUSTIFICATION, get_state_arns
 from ..iam.self_protection import (
     ProtectedResources,
@@ -46,6 +46,7 @@ def grant_stack_access(
         for statement in approval_iam.build_stack_read_statements(stacks):
             handler.role.add_to_policy(statement)
         grant_stack_asset_reads(handler.role, stacks)
+        suppress_secret_patterns(handler.role, stacks)
         for policy in reads:
             policy.attach_to_role(handler.role)
         configure_stacks(handler, config, shared, can_write=handler is executor)
@@ -87,7 +88,6 @@ def _deny_deployment(name: str, resources: DeploymentResources) -> Iterator[iam.
         name=name,
         reports=resources.reports.bucket_arn,
         control=resources.control.bucket_arn,
-        access_logs=resources.access_logs.bucket_arn,
         key=resources.key.key_arn,
     )
     return deny_own_resources(protected)

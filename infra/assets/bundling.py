@@ -20,19 +20,11 @@ import aws_cdk as cdk
 import jsii
 from aws_cdk import aws_lambda as lambda_
 
-import driftwarden
-
 from . import trimming
 
-_INFRA_DIR = Path(__file__).parents[1]
-_PACKAGED = (_INFRA_DIR / "functions").is_dir()
-"""True in the installed package, which contains the functions; False in a checkout."""
-if _PACKAGED:
-    FUNCTIONS_DIR = _INFRA_DIR / "functions"
-    CACHE_DIR = Path.home() / ".cache" / "driftwarden"
-else:
-    FUNCTIONS_DIR = _INFRA_DIR.parent / "functions"
-    CACHE_DIR = _INFRA_DIR.parent / ".build"
+_ROOT = Path(__file__).parents[2]
+FUNCTIONS_DIR = _ROOT / "functions"
+CACHE_DIR = _ROOT / ".build"
 LOCK_FILE = FUNCTIONS_DIR / "requirements.txt"
 # Fixed modification time. The zip format cannot store dates before 1980.
 EPOCH = 315_619_200
@@ -109,9 +101,6 @@ class SourceBundler:
         """Write the sources to `output_dir` and return True so that the CDK skips Docker."""
         ignored = shutil.ignore_patterns("__pycache__", "*.egg-info", "requirements.txt", ".*")
         shutil.copytree(FUNCTIONS_DIR, output_dir, ignore=ignored, dirs_exist_ok=True)
-        if _PACKAGED:
-            core = Path(driftwarden.__file__).parent
-            shutil.copytree(core, Path(output_dir, core.name), ignore=ignored)
         finalize_bundle(Path(output_dir), self._target, runtime_path="/var/task")
         return True
 

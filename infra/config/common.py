@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
-
-from pydantic import model_validator
+from typing import Literal
 
 from driftwarden.core.settings import RoleArn
 from driftwarden.fleet.discovery.sources import SourceSettings
@@ -18,7 +16,6 @@ from .fields import (
     WriteAction,
 )
 from .grants import ReadGrants
-from .removed import reject_removed_settings
 
 
 class CommonSettings(ReadGrants, SourceSettings):
@@ -46,10 +43,3 @@ class CommonSettings(ReadGrants, SourceSettings):
     """The roles that `iam:PassRole` covers. If unset, reverts can pass any role."""
     pass_roles_to: list[ServiceName] = []
     """Services that roles may be passed to. Defaults to those of the stack's resource types."""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _reject_removed_settings(cls, values: Any) -> Any:
-        if isinstance(values, dict):
-            reject_removed_settings(values)
-        return values

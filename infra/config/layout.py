@@ -11,8 +11,8 @@ from driftwarden.fleet.deployment.lookup import INITIAL_SCANNER_STACKS
 
 from .models import DeploymentConfig, WatchedStack
 
-MAX_SCANNERS_PER_STACK: Final = 50
-"""A scanner has about 9 resources and 14 KB. CloudFormation allows 500 resources and 1 MB per template."""
+MAX_SCANNERS_PER_STACK: Final = 48
+"""CloudFormation allows 500 resources in a stack. A scanner with a secret has 10, and some are shared."""
 
 
 def assign_scanner_stacks(config: DeploymentConfig) -> dict[int, list[WatchedStack]]:

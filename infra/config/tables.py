@@ -231,6 +231,5 @@ class ScheduledFleet(StackTable, FleetDefinition):
     @property
     def discovery_settings(self) -> dict[str, Any]:
         """The non-default settings that stack discovery needs, as JSON values."""
-        # The single template has a token in `revert_sources`, which would give a warning.
         names = {*FleetDefinition.model_fields}
-        return self.model_dump(mode="json", exclude_defaults=True, include=names, warnings=False)
+        return self.model_dump(mode="json", exclude_defaults=True, include=names)

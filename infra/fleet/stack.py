@@ -89,13 +89,13 @@ class FleetsStack(DeploymentStack):
         )
         resources = add_code_assets(self, shared.import_resources_into(self))
         # The CDK omits the id "Default" from logical ids.
-        FleetInfrastructure(self, "Default", config=config, shared=resources, name=self.stack_name)
+        FleetInfrastructure(self, "Default", config=config, shared=resources)
 
 
 class FleetInfrastructure(Construct):
     """Functions, state machines, schedules and alarms that discover and scan all fleets.
 
-    The resource count is independent of the number of stacks. `name` prefixes the state machine names.
+    The resource count is independent of the number of stacks.
     """
 
     def __init__(
@@ -105,10 +105,8 @@ class FleetInfrastructure(Construct):
         *,
         config: DeploymentConfig,
         shared: FunctionResources,
-        name: str,
     ) -> None:
         super().__init__(scope, construct_id)
-        self._name = name
         self._shared = shared
         self._reports = self._shared.reports.bucket_arn
         self._config = config
@@ -295,7 +293,7 @@ class FleetInfrastructure(Construct):
             self,
             self._build_machine_props(fleet),
             shared=self._shared,
-            name=f"{self._name}-{fleet.name}",
+            name=f"{get_fleets_stack_name(self._config)}-{fleet.name}",
         )
         self._create_schedule(fleet, machines)
         create_fleet_alarms(self, fleet, machines.scheduled, self._shared.alarms)

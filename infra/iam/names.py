@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-import aws_cdk as cdk
-
 KEPT_CHARS: Final = 24
 
 
@@ -16,6 +14,4 @@ def build_name_pattern(prefix: str) -> str:
     roles and rules keep 25 characters of the stack name, and buckets, whose limit is one lower, at least 24
     (https://github.com/convox/rack/issues/2297).
     """
-    if cdk.Token.is_unresolved(prefix):
-        return f"{prefix}*"
     return f"{prefix[:KEPT_CHARS]}*"

@@ -41,7 +41,6 @@ class ProtectedResources:
     name: str
     reports: str
     control: str
-    access_logs: str
     key: str
 
 
@@ -150,10 +149,7 @@ def deny_admin_roles() -> iam.PolicyStatement:
 
 
 def _list_other_bucket_arns(protected: ProtectedResources) -> list[str]:
-    """Match the access logs, and where possible the buckets that an earlier deployment left behind."""
-    if cdk.Token.is_unresolved(protected.name):
-        # Bucket names are in lower case, and no intrinsic function converts a name.
-        return [protected.access_logs, f"{protected.access_logs}/*"]
+    """Match the access logs, and the buckets that an earlier deployment left behind."""
     return [f"arn:{cdk.Aws.PARTITION}:s3:::{build_name_pattern(f'{protected.name.lower()}-')}"]
 
 
@@ -182,7 +178,7 @@ def _deny(
     names = {
         "name": protected.name,
         "generated": build_name_pattern(f"{protected.name}-"),
-        # `Names.unique_resource_name` drops hyphens. A token keeps them; see `create_log_group`.
+        # `Names.unique_resource_name` drops hyphens.
         "compact": build_name_pattern(protected.name.replace("-", "")),
     }
     arns = [

@@ -15,7 +15,7 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
-from driftwarden.core.installation import INSTALLATION_ENV_VAR
+from driftwarden.core.installation import DEPLOYED_ENV_VAR
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment.lookup import has_own_name
 
@@ -54,7 +54,6 @@ from ..iam.users import create_manual_alias
 from ..shared.context import METRICS_NAMESPACE, FunctionResources
 from ..shared.function import (
     create_log_group,
-    find_installation,
     grant_log_write,
     suppress_redundant_dependency_lint,
 )
@@ -146,7 +145,7 @@ class ScannerFunction(Construct):
             **optional,
             **build_owner_topic_environment(defaults),
             "DEPLOYMENT": defaults.deployment,
-            INSTALLATION_ENV_VAR: find_installation(self),
+            DEPLOYED_ENV_VAR: "true",
             "REPORTS_BUCKET": shared.reports.bucket_name,
             "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
             "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,

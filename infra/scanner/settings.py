@@ -58,7 +58,7 @@ def _build_settings(
     if table.watch_events:
         fields["changes_queue"] = get_changes_queue_name(defaults)
 
-    # Not validated, because the values of the single template are tokens.
+    # Not validated, because the ARNs and the bucket's name contain CDK tokens.
     return ScannerSettings.model_construct(
         owner_tag=defaults.owner_tag,
         undeclared=table.undeclared,
@@ -75,7 +75,7 @@ def _build_settings(
 
 def _add(function: lambda_.Function, tables: Mapping[str, ScannerSettings]) -> None:
     document = {
-        name: settings.model_dump(mode="json", by_alias=True, exclude_defaults=True, warnings=False)
+        name: settings.model_dump(mode="json", by_alias=True, exclude_defaults=True)
         for name, settings in tables.items()
     }
     add_settings(function, SETTINGS_ENV_VAR, document)

@@ -12,6 +12,8 @@ LAMBDA_SERVICE_ERRORS = [
     "Lambda.AWSLambdaException",
     "Lambda.SdkClientException",
     "Lambda.TooManyRequestsException",
+    # Lambda is reactivating a function that was idle for weeks (aws/aws-cdk issue 20123).
+    "Lambda.CodeArtifactUserPendingException",
 ]
 RUNTIME_ERRORS = ["Lambda.Unknown", "Sandbox.Timedout", "Runtime.ExitError"]
 """The function timed out, or its process ended."""

@@ -38,7 +38,6 @@ class DeploymentResources:
     key: kms.IKey
     reports: s3.IBucket
     control: s3.IBucket
-    access_logs: s3.IBucket
     alerts: sns.ITopic
     alarms: sns.ITopic
     dead_letter_queue: sqs.IQueue

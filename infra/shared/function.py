@@ -12,7 +12,7 @@ from aws_cdk import aws_logs as logs
 from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
-from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
+from driftwarden.core.installation import DEPLOYED_ENV_VAR
 
 from ..iam.nag import suppress_findings
 from ..iam.principals import create_service_principal, via_service_condition
@@ -67,7 +67,7 @@ class HandlerFunction(Construct):
             environment=environment
             | {
                 "DEPLOYMENT": shared.defaults.deployment,
-                INSTALLATION_ENV_VAR: find_installation(self),
+                DEPLOYED_ENV_VAR: "true",
                 "REPORTS_BUCKET": shared.reports.bucket_name,
                 "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
                 EXTERNAL_ID_ENV_VAR: shared.defaults.external_id,
@@ -82,11 +82,6 @@ class HandlerFunction(Construct):
         )
 
 
-def find_installation(scope: Construct) -> str:
-    """Return the `Installation` in the context. Only Driftwarden's own stacks set it."""
-    return str(scope.node.try_get_context(INSTALLATION_ENV_VAR) or Installation.CDK_APP)
-
-
 def create_log_group(
     scope: Construct, shared: FunctionResources, name: str = "Log", *, prefix: str = ""
 ) -> logs.LogGroup:
@@ -99,11 +94,6 @@ def create_log_group(
         prefix: Start of the log group's name. If empty, the name is generated at deployment.
     """
     unique_name = cdk.Names.unique_resource_name(scope, max_length=60)
-    stack_name = cdk.Stack.of(scope).stack_name
-    if cdk.Token.is_unresolved(stack_name):
-        # The unique name starts with the stack name only if that is known at synthesis.
-        unique_name = f"{stack_name}-{unique_name}"
-
     log_group_name = None
     if prefix:
         log_group_name = f"{prefix}{unique_name}-{name}"

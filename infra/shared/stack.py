@@ -11,7 +11,6 @@ from aws_cdk import aws_lambda as lambda_
 from constructs import Construct, IConstruct
 
 from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT
-from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 
 from ..assets.bundling import DependencyBundler, SourceBundler, create_code_asset
 from ..config.models import DeploymentDefaults
@@ -42,8 +41,7 @@ class DeploymentStack(cdk.Stack):
             "CloudFormation-Validate::F0007",
         )
         self.node.set_context("@aws-cdk/core:stackResourceLimit", 0)
-        self.node.set_context(INSTALLATION_ENV_VAR, Installation.CONFIG_FILE.value)
-        apply_tags_and_boundary(self, defaults)
+        _apply_tags_and_boundary(self, defaults)
         cdk.CfnOutput(self, DEPLOYMENT_OUTPUT, value=defaults.deployment)
 
 
@@ -79,7 +77,7 @@ class StandaloneTemplate(cdk.Stack):
         return self.add_parameter("HubRegion", "The region that Driftwarden is deployed in.", r"^[a-z0-9-]+$")
 
 
-def apply_tags_and_boundary(scope: Construct, defaults: DeploymentDefaults) -> None:
+def _apply_tags_and_boundary(scope: Construct, defaults: DeploymentDefaults) -> None:
     """Apply the configured tags and permissions boundary to everything in `scope`."""
     for name, value in defaults.resource_tags.items():
         cdk.Tags.of(scope).add(name, value)

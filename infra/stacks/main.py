@@ -19,6 +19,7 @@ from driftwarden.core.deployment_outputs import (
     REPORTS_OUTPUT,
     URGENT_OUTPUT,
 )
+from driftwarden.version import __version__
 
 from ..approval.construct import ApprovalWorkflow
 from ..assets.bundling import BuildTarget
@@ -40,7 +41,7 @@ from ..shared.stack import DeploymentStack, add_code_assets
 from ..shared.topics import ChatTopic, NotificationTopic, OwnerTopics
 
 
-def create_deployment_resources(
+def _create_deployment_resources(
     scope: Construct, config: DeploymentConfig, target: BuildTarget
 ) -> DeploymentResources:
     """Create the shared key, buckets, topics, dead-letter queue and monitoring."""
@@ -77,7 +78,6 @@ def create_deployment_resources(
         key=key,
         reports=storage.bucket,
         control=storage.control,
-        access_logs=storage.access_logs,
         alerts=alerts.topic,
         alarms=alarms.topic,
         dead_letter_queue=DeadLetterQueue(scope, "Failures", key=key).queue,
@@ -123,9 +123,9 @@ class DriftwardenStack(DeploymentStack):
             scope,
             defaults.deployment,
             defaults=defaults,
-            description="Driftwarden: drift scanner for deployed stacks",
+            description=f"Driftwarden: drift scanner for deployed stacks, version {__version__}",
         )
-        self.common = create_deployment_resources(self, config, target)
+        self.common = _create_deployment_resources(self, config, target)
         self._exported_arns = self._export_arns()
         """ARNs imported by the other stacks. These resources must never be replaced."""
         cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.dead_letter_queue.queue_url)

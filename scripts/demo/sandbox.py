@@ -16,7 +16,6 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.core.errors import DriftwardenError
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.walkthrough import format_message
-from scripts.emulator.deployment import Deployment
 from scripts.emulator.event_history import ALICE, BOB
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 
@@ -34,7 +33,6 @@ def serve() -> None:
         signal.signal(number, signal.default_int_handler)
     with Emulator() as emulator, suppress(KeyboardInterrupt):
         try:
-            Deployment(emulator).bootstrap()
             inbox = emulator.create_inbox(INBOX)
             (ROOT / ENVIRONMENT_FILE).write_text(format_environment(emulator))
             print(f"The emulator is running at {emulator.endpoint}.")

@@ -16,11 +16,10 @@ TARGET: Final = Path(__file__).resolve().parents[2] / "docs/reference/configurat
 INTRODUCTION: Final = """\
 # Settings and parameters
 
-<!-- Generated from infra/config and infra/template by `make schemas`. Do not edit. -->
+<!-- Generated from infra/config by `make schemas`. Do not edit. -->
 
 `make deploy` reads its settings from `infra/watched-stacks.toml`, or from the file that `CONFIG=` names.
 `driftwarden init` writes a minimal one, and [infra/examples](../../infra/examples) has larger ones.
-If you installed with `make install`, you have no such file, and set [parameters](#the-single-template).
 """
 MAIN_EXAMPLE: Final = """\
 A setting whose table is "any" works in each `[[stacks]]` or `[[fleets]]` table. In `[defaults]`, it applies
@@ -121,7 +120,7 @@ def iter_rows(table: str, model: type[BaseModel]) -> Iterator[tuple[str, str]]:
 
 
 def render_settings() -> str:
-    """Return the part of the page that describes the configuration file."""
+    """Return the page."""
     rows: dict[str, list[str]] = {}
     for table, model in TABLES.items():
         for name, row in iter_rows(table, model):
@@ -141,7 +140,4 @@ def render_settings() -> str:
 
 
 def generate() -> dict[Path, bytes]:
-    # Imported here, because it starts the CDK, which the settings do not need.
-    from scripts.generate.template_reference import render_template
-
-    return {TARGET: f"{render_settings()}\n{render_template()}".encode()}
+    return {TARGET: render_settings().encode()}

@@ -29,9 +29,7 @@ This page summarizes the IAM roles that plan and run reverts, handle CloudTrail 
 shows an [example deployment](../../infra/examples/all-settings.toml), so your own roles differ in their
 details.
 
-To see all of your roles in full, build your CloudFormation templates. For the single template, run
-`make template` and look in `dist/cloudformation/`. For a configuration file, run `make synth` and look in
-`infra/cdk.out/`.
+To see all of your roles in full, run `make synth` and look in `infra/cdk.out/`.
 
 Statements that several roles have are [listed once](#statements-of-several-roles), at the end.
 """

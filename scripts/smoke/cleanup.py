@@ -12,15 +12,21 @@ from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.state.cloudformation.api import Item
+from infra.bootstrap import BOOTSTRAP_STACK
+from infra.manage import stop_executions
 from scripts.demo.walkthrough import ProgressPrinter
-from scripts.install.stacks import Stack, StackFailed
 from scripts.polling import poll
 from scripts.smoke.names import RunNames
 from scripts.smoke.results import Result, Verdict
+from scripts.smoke.stacks import Stack, StackFailed
 
 _BUCKET_SECONDS: Final = 120
 _MIN_KEY_WAITING_DAYS: Final = 7
+_BOOTSTRAP_NOTE: Final = (
+    f"The stack {BOOTSTRAP_STACK}, with its administrator role. Other CDK apps may use it."
+)
 _SHARED_RESOURCES: Final = (
+    "The code and templates in the CDK's bucket. Another deployment of this version uses the same code.",
     "The CloudWatch Logs resource policy for log delivery, if AWS created one. Other workflows may use it.",
     "Metrics, traces and unconfirmed email subscriptions, which AWS removes by itself.",
 )
@@ -28,7 +34,7 @@ _SHARED_RESOURCES: Final = (
 
 @dataclass(slots=True)
 class Cleanup:
-    """Deletes the stacks of one run, what they retain, and the code bucket.
+    """Deletes the stacks of one run, and what they retain.
 
     Attributes:
         retained: What stays by design.
@@ -56,8 +62,9 @@ class Cleanup:
         with self._record_failure(f"Log group {self.names.imported}"):
             # It has no stack if the import failed.
             self._delete_log_group(self.names.imported)
-        with self._record_failure(f"Bucket {self.names.code_bucket}"):
-            self._delete_bucket(self.names.code_bucket)
+        with self._record_failure(f"Stack {BOOTSTRAP_STACK}"):
+            if Stack(self.clients, BOOTSTRAP_STACK, self.progress.print_detail).describe():
+                self.retained.append(_BOOTSTRAP_NOTE)
         for heading, entries in (("Retained:", self.retained), ("NOT DELETED:", self.failures)):
             if entries:
                 self.progress.print_detail("\n- ".join([heading, *entries]))
@@ -76,19 +83,27 @@ class Cleanup:
     def _delete_stack(self, stack: Stack) -> None:
         if not (found := stack.wait_until_idle()):
             return
-        is_complete = stack.name == self.names.deployment and found["StackStatus"] == "CREATE_COMPLETE"
+        is_deployment = stack.name in self.names.deployment_stacks
+        if is_deployment:
+            stop_executions(self.clients, stack.name)
+            self.clients.retrying_client("cloudformation").update_termination_protection(
+                StackName=stack.name, EnableTerminationProtection=False
+            )
+
+        is_complete = is_deployment and found["StackStatus"] == "CREATE_COMPLETE"
+        is_checked = is_complete and self.deletion.verdict is not Verdict.FAILS
         try:
             stack.delete()
         except StackFailed as error:
-            if is_complete:
+            if is_checked:
                 self.deletion = Result(Verdict.FAILS, str(error))
-            # Other resources wait for the failed ones. A custom resource fails if its function cannot start.
+            # Other resources wait for the failed ones. A bucket is emptied later.
             rows = [row for row in stack.list_resources() if row["ResourceStatus"] == "DELETE_FAILED"]
-            removable = [row["LogicalResourceId"] for row in rows if _can_skip(row["ResourceType"])]
-            stack.delete(retained=removable)
+            buckets = [row["LogicalResourceId"] for row in rows if row["ResourceType"] == "AWS::S3::Bucket"]
+            stack.delete(retained=buckets)
         else:
-            if is_complete:
-                self.deletion = Result(Verdict.HOLDS, "CloudFormation deleted the stack.")
+            if is_checked and stack.name == self.names.deployment:
+                self.deletion = Result(Verdict.HOLDS, "CloudFormation deleted the stacks.")
 
     def _delete_skipped_resources(self) -> None:
         """Delete what CloudFormation retained. It keeps the events of a deleted stack for 90 days."""
@@ -154,15 +169,10 @@ class Cleanup:
             )
 
 
-def _can_skip(resource_type: str) -> bool:
-    """A bucket is emptied later, and our custom resources create nothing. Others stay in their stack."""
-    return resource_type == "AWS::S3::Bucket" or resource_type.startswith("Custom::")
-
-
 def _may_remain(event: Item) -> bool:
     """A key outlasts its deletion by a rollback. A subscription ends with its topic."""
     resource_type = event.get("ResourceType", "")
     status = event.get("ResourceStatus")
-    if resource_type == "AWS::SNS::Subscription" or resource_type.startswith("Custom::"):
+    if resource_type == "AWS::SNS::Subscription":
         return False
     return status == "DELETE_SKIPPED" or (resource_type, status) == ("AWS::KMS::Key", "DELETE_COMPLETE")

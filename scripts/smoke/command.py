@@ -13,6 +13,7 @@ import click
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
+from infra.bootstrap import NewBootstrapStack, find_qualifier, has_user_qualifier
 from scripts.demo.walkthrough import ProgressPrinter
 from scripts.smoke.cleanup import Cleanup
 from scripts.smoke.names import RunNames
@@ -22,9 +23,10 @@ from scripts.smoke.run import SmokeRun
 
 _SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 _INTRODUCTION: Final = """
-The smoke test creates these stacks, and a bucket for its code:
+The smoke test creates these stacks:
   {names.deployment}          Driftwarden, with functions, state machines, buckets, a KMS key and IAM roles.
                               It watches only itself and the samples, and can write only to the samples.
+  {names.deployment}-*        two stacks with its scanners
   {names.sample}         a queue, a function, a log group with a metric filter, and a role
   {names.imported}  a log group
   {names.access}         a queue, and three roles that only you can assume
@@ -76,15 +78,19 @@ def smoke(target: str, run_id: str | None, yes: bool) -> None:
         else:
             names = RunNames(run_id)
         click.echo(f"Account {clients.account_id}, region {clients.region}, as {clients.caller_arn}")
+        needs_bootstrap = not (run_id or has_user_qualifier({}) or find_qualifier(clients))
     except DriftwardenError as error:
         raise click.ClickException(str(error)) from error
 
     if run_id:
-        click.echo(f"This deletes the stacks {', '.join(names.stacks)}, with their buckets and key.")
+        stacks = f"{names.access}, {names.deployment}* and {names.sample}*"
+        click.echo(f"This deletes the stacks {stacks}, with their buckets and key.")
     else:
         click.echo(_INTRODUCTION.format(names=names, result=RESULT, report=REPORT))
         if clients.caller_arn.endswith(":root") and target != "local":
             click.echo(_ROOT_WARNING)
+    if needs_bootstrap:
+        click.echo(f"{NewBootstrapStack(clients).describe()}\nThat stack remains after the test.\n")
     if not yes:
         click.confirm(f"Continue in account {clients.account_id}?", abort=True)
 

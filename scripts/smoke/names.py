@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 import secrets
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Final
 
 from driftwarden.core.errors import UsageError
-from infra.template.names import CODE_BUCKET_PREFIX
+from driftwarden.fleet.deployment.lookup import INITIAL_SCANNER_STACKS
 
 NAME_PATTERN: Final = r"dw(?:smoke|sample|access)-[0-9a-f]{10}"
 """Matches the start of the name of each stack of any run."""
@@ -63,14 +64,28 @@ class RunNames:
         return f"{self.access}-release"
 
     @property
-    def code_bucket(self) -> str:
-        return f"{CODE_BUCKET_PREFIX}{self.deployment}"
+    def fleets(self) -> str:
+        """The deployment's stack for its fleet."""
+        return f"{self.deployment}-fleets"
+
+    @property
+    def deployment_stacks(self) -> tuple[str, ...]:
+        """The stacks that the deployment can have, with the main one last. A hash selects the scanner's."""
+        numbers = range(1, INITIAL_SCANNER_STACKS + 1)
+        return *(f"{self.deployment}-scanners-{number}" for number in numbers), self.fleets, self.deployment
 
     @property
     def stacks(self) -> tuple[str, ...]:
         """All stacks, in an order in which they can be deleted."""
-        return self.access, self.deployment, self.sample, self.imported
+        return self.access, *self.deployment_stacks, self.sample, self.imported
 
     @property
     def cleanup_command(self) -> str:
         return f'make smoke ARGS="--cleanup {self.run_id}"'
+
+    def format_config(self, caller_arn: str, region: str) -> str:
+        """Return the text of the deployment's configuration file, for the caller's account."""
+        _, partition, _, _, account, *_ = caller_arn.split(":")
+        sts = f"arn:{partition}:sts::{account}"
+        template = Path(__file__).with_name("templates") / "watched-stacks.toml"
+        return template.read_text(encoding="utf-8").format(names=self, sts=sts, region=region)

@@ -26,11 +26,11 @@ class Result:
 
 
 ASSUMPTIONS: Final = {
-    "The template deploys and deletes, and the arm64 archives start.": ("deploy", "start", "delete"),
+    "The stacks deploy and delete, and the arm64 archives start.": ("deploy", "start", "delete"),
     "The nested distributed maps read their files under our role, and a scan succeeds.": ("maps",),
     "A function's log line arrives, and an alarm can publish to the encrypted topic.": ("log", "alarm"),
     "The schedule starts a run.": ("schedule",),
-    "A scan of Driftwarden's own stack finds nothing, and is denied nothing.": ("own stack",),
+    "A scan of Driftwarden's own stacks finds nothing, and is denied nothing.": ("own stack",),
     "Event history shows a regional edit and an IAM edit, with their author.": ("regional edit", "IAM edit"),
     "An update through Cloud Control works under the revert role.": ("Cloud Control",),
     "The approval gate identifies a requester and a different approver.": ("identities",),
@@ -54,13 +54,19 @@ class Row:
     evidence: list[str]
 
 
+def combine_results(results: Sequence[Result]) -> Result:
+    """Return the worst verdict, with all the evidence, starting with the worst."""
+    ordered = sorted(results, key=lambda result: list(Verdict).index(result.verdict))
+    return Result(ordered[0].verdict, " ".join(result.evidence for result in ordered))
+
+
 def build_table(results: Mapping[str, Result]) -> list[Row]:
     """Return a row for each assumption, given the results by the name of the check."""
     missing = Result(Verdict.NOT_CHECKED, "The test ended before this check.")
     rows = []
     for number, (assumption, names) in enumerate(ASSUMPTIONS.items(), start=1):
         found = {name: results.get(name, missing) for name in names}
-        verdict = min((result.verdict for result in found.values()), key=list(Verdict).index)
+        verdict = combine_results(list(found.values())).verdict
         if len(names) > 1:
             evidence = [f"{name} ({result.verdict}): {result.evidence}" for name, result in found.items()]
         else:

@@ -5,14 +5,16 @@ A step runs once, when the first check needs it. If it fails, only the checks th
 
 from __future__ import annotations
 
+import shlex
+import sys
+import tempfile
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import get_error_code
-from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, describe_deployment
@@ -24,10 +26,10 @@ from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import scan_stacks
+from infra.cdk_cli import CdkCli, CdkFailed
+from infra.config.models import load_config
+from infra.manage import DeployOptions, run_deploy
 from scripts.demo.walkthrough import Inbox, ProgressPrinter
-from scripts.install.installer import EMAIL_PARAMETER, plan_install
-from scripts.install.package import Package, build_package
-from scripts.install.stacks import Stack, StackFailed
 from scripts.polling import poll
 from scripts.smoke import samples
 from scripts.smoke.checks import deployment as deployment_checks
@@ -35,10 +37,11 @@ from scripts.smoke.checks import events, messages, reverts, workflows
 from scripts.smoke.names import RunNames
 from scripts.smoke.recording import record_scan
 from scripts.smoke.report import list_logged_errors
-from scripts.smoke.restrictions import restrict_template
-from scripts.smoke.results import Result, Verdict
+from scripts.smoke.results import Result, Verdict, combine_results
+from scripts.smoke.stacks import Stack, StackFailed
 from scripts.smoke.steps import StepFailed, describe_error, step
 
+_APP: Final = f"PYTHONPATH=.. {shlex.quote(sys.executable)} -m scripts.interruptible scripts.smoke.app"
 _WAIT_SECONDS: Final = 300
 """For a message, a log line or a changed value."""
 _RUN_SECONDS: Final = 1800
@@ -122,33 +125,37 @@ class SmokeRun:
                 self._install()
             except StepFailed as error:
                 cause = error.__cause__
-                # CloudFormation can also reject the template before it creates a stack.
-                if isinstance(cause, StackFailed) or get_error_code(cause) == "ValidationError":
+                if isinstance(cause, StackFailed | CdkFailed):
                     return Result(Verdict.FAILS, str(cause))
                 raise
-            return Result(Verdict.HOLDS, f"CloudFormation created {len(stack.list_resources())} resources.")
+            count = sum(map(len, self._install().list_resources().values()))
+            return Result(Verdict.HOLDS, f"CloudFormation created {count} resources.")
 
         def check_lifecycle() -> Result:
-            return deployment_checks.check_lifecycle_rules(stack.list_events(), self._build().template)
+            stack = self._open_stack(self.names.deployment)
+            response = self.clients.retrying_client("cloudformation").get_template(StackName=stack.name)
+            return deployment_checks.check_lifecycle_rules(stack.list_events(), response["TemplateBody"])
 
         def check_log() -> Result:
             self._run_fleet()
-            coordinator = self._find_resource("AWS::Lambda::Function", "FleetsCoordinator")
+            coordinator = self._find_resource(self.names.fleets, "AWS::Lambda::Function", "Coordinator")
             return deployment_checks.check_log_line(self.clients, coordinator, _WAIT_SECONDS)
 
-        def check_own_stack() -> Result:
-            self._run_fleet()
-            report = self._load_report(stack.name)
-            if not report or report.during_deployment:
-                report = self._scan(stack.name)
-            return deployment_checks.check_own_scan(report)
-
-        stack = self._open_stack(self.names.deployment)
         self._check("deploy", check_deploy)
         self._check("lifecycle", check_lifecycle)
         self._check("maps", lambda: workflows.check_maps(self.clients, self._run_fleet()))
         self._check("log", check_log)
-        self._check("own stack", check_own_stack)
+        self._check("own stack", self._check_own_stacks)
+
+    def _check_own_stacks(self) -> Result:
+        self._run_fleet()
+        results = []
+        for stack in self._install().stacks:
+            report = self._load_report(stack.name)
+            if not report or report.during_deployment:
+                report = self._scan(stack.name)
+            results.append(deployment_checks.check_own_scan(report))
+        return combine_results(results)
 
     def _check_edits(self) -> None:
         def check_alert() -> Result:
@@ -176,6 +183,7 @@ class SmokeRun:
 
         seconds = self._history_seconds
         for prepare in (
+            self._scan_unedited_sample,
             self._create_access,
             self._edit_queue,
             self._edit_role,
@@ -217,7 +225,7 @@ class SmokeRun:
     def _check_alarm(self) -> Result:
         inbox = self._create_access()
         self.progress.print_step("Set off an alarm")
-        alarm = self._find_resource("AWS::CloudWatch::Alarm", "MonitoringEventsLost")
+        alarm = self._find_resource(self.names.deployment, "AWS::CloudWatch::Alarm", "MonitoringEventsLost")
         return messages.check_alarm(self.clients, alarm, inbox, _WAIT_SECONDS)
 
     def _check_schedule(self) -> Result:
@@ -252,31 +260,34 @@ class SmokeRun:
         sample.create()
         return sample
 
-    @step("Building the template")
-    def _build(self) -> Package:
-        self.progress.print_step("Build the template")
-        package = build_package(self.target)
-        return replace(package, template=restrict_template(package.template, self.names))
-
     @step("The installation")
     def _install(self) -> Deployment:
-        package = self._build()
-        self.progress.print_step(f"Install {self.names.deployment}")
-        parameters = {
-            # Nobody receives mail there (RFC 2606). The subscriptions stay pending, as after an installation.
-            EMAIL_PARAMETER: "nobody@example.com",
-            TEMPLATE_PARAMETERS["regions"]: self.clients.region,
-            TEMPLATE_PARAMETERS["revert"]: "yes",
-        }
-        plan = plan_install(self._open_stack(self.names.deployment), parameters)
-        plan.apply(package, self.names.code_bucket)
+        self.progress.print_step(f"Deploy {self.names.deployment} from a configuration file")
+        # After an interruption, the CDK's app can still be writing to the folder.
+        with tempfile.TemporaryDirectory(prefix="driftwarden-", ignore_cleanup_errors=True) as folder:
+            path = Path(folder, "watched-stacks.toml")
+            text = self.names.format_config(self.clients.caller_arn, self.clients.region)
+            path.write_text(text, encoding="utf-8")
+            options = DeployOptions(
+                context={"config": str(path), "target": self.target},
+                assembly=Path(folder, "cdk.out"),
+                yes=True,
+                app=_APP,
+                cdk_arguments=["--progress=errors-only", "--no-color"],
+            )
+            try:
+                run_deploy(CdkCli(self.clients, log=self.progress.print_detail), load_config(path), options)
+            except CdkFailed:
+                for name in self.names.deployment_stacks:
+                    self._open_stack(name).check_created()
+                raise
         return describe_deployment(self.clients, self.names.deployment)
 
     @step("The first run")
     def _run_fleet(self) -> str:
         """Return the ARN of the execution, which has ended, but may have failed."""
         (fleet,) = self._install().list_targets(FleetScanTarget)
-        self.progress.print_step("Run the first scan of all stacks")
+        self.progress.print_step("Run the first scan of the fleet")
         client = self.clients.retrying_client("stepfunctions")
         running: Any = {"stateMachineArn": fleet.arn, "statusFilter": "RUNNING"}
         # A new schedule can start a run at once.
@@ -286,6 +297,10 @@ class SmokeRun:
             raise DriftwardenError(f"It is still running after {_RUN_SECONDS} s.")
         self.progress.print_detail(f"The run is {client.describe_execution(executionArn=arn)['status']}")
         return arn
+
+    @step("The first scan of the sample")
+    def _scan_unedited_sample(self) -> None:
+        self._scan(self.names.sample)
 
     @step("Creating the queue and roles")
     def _create_access(self) -> Inbox:
@@ -315,7 +330,7 @@ class SmokeRun:
     @step("The scan of the edits")
     def _find_edits(self) -> dict[str, str]:
         """Return the ids of the findings that are to be reverted, by logical id."""
-        self._run_fleet()
+        self._scan_unedited_sample()
         self._edit_queue()
         self.progress.print_step("Scan the sample, and wait for the alert")
         edited = {("Queue", ("DelaySeconds",)), ("Filter", ("FilterPattern",))}
@@ -354,11 +369,11 @@ class SmokeRun:
     def _open_stack(self, name: str) -> Stack:
         return Stack(self.clients, name, self.progress.print_detail)
 
-    def _find_resource(self, resource_type: str, prefix: str) -> str:
-        """Return the physical id of the deployment's resource whose logical id starts with `prefix`."""
+    def _find_resource(self, stack: str, resource_type: str, prefix: str) -> str:
+        """Return the physical id of the stack's resource whose logical id starts with `prefix`."""
         (row,) = (
             row
-            for row in self._open_stack(self.names.deployment).list_resources()
+            for row in self._open_stack(stack).list_resources()
             if row["ResourceType"] == resource_type and row["LogicalResourceId"].startswith(prefix)
         )
         return str(row["PhysicalResourceId"])
@@ -370,7 +385,7 @@ class SmokeRun:
         return load_latest_report(self._install().reports, self._identify_stack(stack))
 
     def _scan(self, stack: str) -> ScanReport:
-        """Invoke the deployed scanner. It skips a stack that a change event has it scan at the same time."""
+        """Invoke the deployed scanner. It skips a stack that it is already scanning."""
         deployment = self._install()
         scanner = find_stack_scanner(
             WatchedStacks(deployment.reports, deployment), self._identify_stack(stack)

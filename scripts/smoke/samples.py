@@ -17,8 +17,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, RoleNotAssumed
 from driftwarden.core.model import ResourceState
 from scripts.demo.walkthrough import Inbox
-from scripts.install.stacks import Stack
 from scripts.polling import poll, retry
+from scripts.smoke.stacks import Stack
 
 DEPLOYED_DELAY: Final = "5"
 DEPLOYED_PATTERN: Final = "ERROR"

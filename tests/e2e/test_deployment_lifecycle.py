@@ -52,7 +52,7 @@ class Terminal:
         )
         self.config.write_text(self.config.read_text() + extra_tables)
         output = f"--output={self.emulator.folder / 'cdk.out'}"
-        return self.manage("deploy", "-c", "target=local", "-c", f"config={self.config}", output)
+        return self.manage("deploy", "-c", "target=local", "-c", f"config={self.config}", output, "--yes")
 
     def list_failed_checks(self) -> list[str]:
         checks = self.run_cli("doctor", "--json").reports["checks"]
@@ -107,6 +107,8 @@ def test_redeploy_with_other_stacks_and_destroy(tutorial: Tutorial) -> None:
     output = terminal.deploy("Shop", '[[fleets]]\nname = "books"\nsource = "cdkd"\ninclude = ["Ledger"]\n')
     assert output.endswith("driftwarden scan\n")
     assert re.search(r"\n  Driftwarden-fleets: [1-9]\d* IAM statements added, 0 removed\n", output)
+    assert f"no longer has:\n  stack {sandbox.STACK} (" in output
+    assert "CDKToolkit" not in output, "the tutorial's deploy has bootstrapped the account"
     assert "Deleting stack Driftwarden-scanners-" in output, "the tutorial's scanner is no longer needed"
     assert len(output.splitlines()) < 150
     assert terminal.list_scheduled() == ["Shop", "fleet"]

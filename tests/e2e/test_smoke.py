@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -18,29 +19,35 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.gate.approver_policy import ApproverPolicy
 from driftwarden.gate.identity import parse_identity
+from infra.cdk_cli import CdkCli, CdkFailed
+from infra.config.models import DeploymentConfig, load_config
+from infra.config.review import reject_placeholders
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.walkthrough import Inbox
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
-from scripts.install.package import Package
-from scripts.install.stacks import Stack
 from scripts.smoke import cleanup, run, samples
 from scripts.smoke.names import RunNames
 from scripts.smoke.report import RESULT
-from scripts.smoke.restrictions import restrict_template
-from tests.support.e2e.install import load_package
+from scripts.smoke.stacks import Stack, StackFailed
+from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.e2e.smoke import list_resources, run_smoke
 from tests.support.paths import ROOT
 from tests.support.recordings.replay import replay_scan
 
 USER = "ann.lee"
+NAMES = RunNames("0a1b2c3d4e")
 ALLOW_ALL = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}]}
 TRUST = {"Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "*"}}]}
 RETAINED = {"DeletionPolicy": "RetainExceptOnCreate"}
 VERSIONED = {"VersioningConfiguration": {"Status": "Enabled"}}
-FAIL_ON_DELETE = """
-import json, urllib.request
+FAIL_FIRST_DELETE = """
+import json, pathlib, urllib.request
 def handler(event, context):
-    status = "FAILED" if event["RequestType"] == "Delete" else "SUCCESS"
+    marker = pathlib.Path(event["ResourceProperties"]["Marker"])
+    status = "SUCCESS"
+    if event["RequestType"] == "Delete" and not marker.exists():
+        marker.touch()
+        status = "FAILED"
     body = json.dumps(event | {"Status": status, "PhysicalResourceId": "id"}).encode()
     urllib.request.urlopen(urllib.request.Request(event["ResponseURL"], body, method="PUT"))
 """
@@ -60,11 +67,26 @@ def resources(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
         "Reports": {"Type": "AWS::S3::Bucket", "Properties": VERSIONED} | RETAINED,
         "Key": {"Type": "AWS::KMS::Key", "Properties": {}} | RETAINED,
     }
-    parameters = {name: {"Type": "String"} for name in ("Email", "Regions", "AllowReverts")}
-    package = Package({"Parameters": parameters, "Resources": resources}, {})
-    monkeypatch.setattr(run, "build_package", lambda _: package)
-    monkeypatch.setattr(run, "restrict_template", lambda template, _: template)
+
+    def deploy(cdk: CdkCli, config: DeploymentConfig, _: object) -> None:
+        stack = Stack(cdk.clients, config.defaults.deployment, print)
+        try:
+            stack.create({}, TemplateBody=json.dumps({"Resources": resources}))
+        except (ClientError, StackFailed) as error:
+            raise CdkFailed("`cdk deploy` failed.") from error
+
+    monkeypatch.setattr(run, "run_deploy", deploy)
     return resources
+
+
+@pytest.fixture(scope="module")
+def app(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
+    """The stacks that the run `NAMES` would deploy to AWS."""
+    from scripts.smoke.app import restrict_revert_role  # It starts the CDK.
+
+    config = tmp_path_factory.mktemp("smoke") / "watched-stacks.toml"
+    config.write_text(NAMES.format_config(f"arn:aws:iam::{ACCOUNT}:user/{USER}", REGION))
+    return synthesize(config, config.with_name("out"), add=restrict_revert_role)
 
 
 def interrupt_after_install(emulator: Emulator, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -94,7 +116,7 @@ def complete_stacks(emulator: Emulator, names: RunNames, secret: str) -> None:
         next(
             row["PhysicalResourceId"] for row in deployment if re.fullmatch(pattern, row["LogicalResourceId"])
         )
-        for pattern in ("SmokeRevertBoundary", "ApprovalGateFleetsWriter[0-9A-F]{8}")
+        for pattern in ("SmokeRevertBoundary[0-9A-F]{8}", "GateWriterRole[0-9A-F]{8}")
     )
     emulator.client("iam").put_role_permissions_boundary(RoleName=role, PermissionsBoundary=boundary)
     transformation = {"MetricNamespace": "DriftwardenSmoke", "MetricName": "Errors", "MetricValue": "1"}
@@ -108,10 +130,9 @@ def complete_stacks(emulator: Emulator, names: RunNames, secret: str) -> None:
     emulator.client("iam").tag_role(RoleName=names.sample, Tags=tags)
 
 
-def test_complete_run_follows_an_edit_and_leaves_only_a_report(
+def test_complete_run_follows_an_edit_and_leaves_only_the_bootstrap_stack(
     emulator: Emulator,
     monkeypatch: pytest.MonkeyPatch,
-    tmp_path_factory: pytest.TempPathFactory,
     leaks: Callable[[str, str], bool],
 ) -> None:
     credentials, create_access = create_user(emulator), samples.create_access
@@ -120,11 +141,17 @@ def test_complete_run_follows_an_edit_and_leaves_only_a_report(
         complete_stacks(emulator, RunNames(stack.name[-10:]), credentials["AWS_SECRET_ACCESS_KEY"])
         return create_access(stack, outputs)
 
-    monkeypatch.setattr(run, "build_package", lambda _: load_package(tmp_path_factory))
     monkeypatch.setattr(samples, "create_access", complete_and_create_access)
     before = list_resources(emulator)
     result = run_smoke(emulator, **credentials)
-    assert (result.status, list_resources(emulator)) == (1, before), result.output
+    print(result.output)
+    after = {
+        kind: [name for name in names if not name.startswith(("CDKToolkit", "cdk-hnb659fds-"))]
+        for kind, names in list_resources(emulator).items()
+    }
+    assert (result.status, after) == (1, before)
+    assert "cfn-exec-role" in result.output.partition("Continue in account")[0]
+    assert "The stack CDKToolkit" in result.output.partition("Retained:")[2]
     assert "no evidence about AWS" in result.output
 
     # The emulator drops a topic's key, and keeps neither event history nor ResourceProperties.
@@ -134,7 +161,7 @@ def test_complete_run_follows_an_edit_and_leaves_only_a_report(
         rows, "not checked"
     ) | expected
     assert re.search(r"deploy \(holds\).*9 functions started.*delete \(holds\)", rows[1])
-    assert "read 3 stacks, and 3 scans succeeded" in rows[2], "The stack Shop is not watched"
+    assert "read 4 stacks, and 4 scans succeeded" in rows[2], "The stack Shop is not watched"
     assert re.search("has a line.*arrived", rows[3])
     assert "KmsMasterKeyId: modified" in rows[5]
     assert "ended as reverted. Its value is ERROR." in rows[7]
@@ -155,14 +182,14 @@ def test_complete_run_follows_an_edit_and_leaves_only_a_report(
     assert [replay_scan(own), replay_scan(sample)] == [own["results"], sample["results"]]
 
 
-def test_revert_role_can_write_only_to_the_samples(
-    emulator: Emulator, tmp_path_factory: pytest.TempPathFactory
-) -> None:
-    names, iam = RunNames(), emulator.client("iam")
-    resources = restrict_template(load_package(tmp_path_factory).template, names)["Resources"]
-    (role,) = (name for name, item in resources.items() if "PermissionsBoundary" in item["Properties"])
-    assert role.startswith("ApprovalGateFleetsWriter")
-    body = json.dumps({"Resources": {"Boundary": resources["SmokeRevertBoundary"]}})
+def test_revert_role_can_write_only_to_the_samples(emulator: Emulator, app: SynthesizedApp) -> None:
+    names, iam = NAMES, emulator.client("iam")
+    roles = app.find_resources("AWS::IAM::Role")
+    (role,) = (
+        name for name in roles if "sqs:SetQueueAttributes" in json.dumps(app.get_allow_statements(name))
+    )
+    assert [name for name, item in roles.items() if "PermissionsBoundary" in item] == [role]
+    body = json.dumps({"Resources": {"Boundary": app.resources[roles[role]["PermissionsBoundary"]["Ref"]]}})
     with emulator.as_environment():
         (stack := Stack(Clients(), "Boundary", print)).create({}, TemplateBody=body)
         iam.create_role(RoleName="bounded", AssumeRolePolicyDocument=json.dumps(TRUST))
@@ -176,11 +203,10 @@ def test_revert_role_can_write_only_to_the_samples(
     assert len(emulator.take_denials()) == 1
 
 
-def test_approval_gate_takes_the_two_roles_for_two_people(tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_approval_gate_takes_the_two_roles_for_two_people(app: SynthesizedApp) -> None:
     """The emulator's deployment skips this check, because its CloudTrail does not name an execution."""
-    names = RunNames()
-    resources = restrict_template(load_package(tmp_path_factory).template, names)["Resources"]
-    for prefix in ("ApprovalGateRecorderFunction", "ApprovalGateExecutorFunction"):
+    names, resources = NAMES, app.resources
+    for prefix in ("GateRecorderFunction", "GateExecutorFunction"):
         (function,) = (item["Properties"] for name, item in resources.items() if name.startswith(prefix))
         patterns = json.loads(function["Environment"]["Variables"]["PERSONAL_IDENTITIES"])
         arns = (f"arn:aws:sts::{ACCOUNT}:assumed-role/{role}/a" for role in (names.requester, names.approver))
@@ -188,9 +214,11 @@ def test_approval_gate_takes_the_two_roles_for_two_people(tmp_path_factory: pyte
         ApproverPolicy().check(requester, [approver])
 
 
-def test_template_that_cannot_be_restricted_is_refused() -> None:
-    with pytest.raises(DriftwardenError, match="cannot be limited"):
-        restrict_template({"Resources": {}}, RunNames())
+def test_make_deploy_accepts_the_file(tmp_path: Path) -> None:
+    """The emulator's target skips this check."""
+    config = tmp_path / "watched-stacks.toml"
+    config.write_text(NAMES.format_config("arn:aws:sts::210987654321:assumed-role/admin/ann", REGION))
+    reject_placeholders(load_config(config))
 
 
 def test_nothing_is_created_without_consent(emulator: Emulator) -> None:
@@ -228,7 +256,7 @@ def test_failed_installation_is_reported_and_the_other_checks_go_on(
 
 def test_rejected_template_fails_the_check(emulator: Emulator, resources: dict[str, Any]) -> None:
     resources["Unknown"] = {"Type": "AWS::No::Type", "Properties": {}}
-    assert re.match(r"fails: deploy \(fails\).*ValidationError", run_smoke(emulator).rows[1])
+    assert re.match(r"fails: deploy \(fails\).*`cdk deploy` failed", run_smoke(emulator).rows[1])
 
 
 @pytest.mark.usefixtures("resources")
@@ -260,7 +288,7 @@ def test_ctrl_c_during_the_build_prints_no_traceback(emulator: Emulator) -> None
         start_new_session=True,
     ) as process:
         assert process.stdout
-        assert any(line.startswith("Writing ") for line in process.stdout)
+        assert any("On the emulator, four_eyes" in line for line in process.stdout)
         os.killpg(process.pid, signal.SIGINT)
         output = process.stdout.read()
     assert "Interrupted." in output
@@ -271,12 +299,13 @@ def test_ctrl_c_during_the_build_prints_no_traceback(emulator: Emulator) -> None
 def test_stack_that_does_not_delete_fails_the_check_and_is_still_removed(
     emulator: Emulator, monkeypatch: pytest.MonkeyPatch, resources: dict[str, Any]
 ) -> None:
-    code = {"Runtime": "python3.13", "Handler": "index.handler", "Code": {"ZipFile": FAIL_ON_DELETE}}
+    code = {"Runtime": "python3.13", "Handler": "index.handler", "Code": {"ZipFile": FAIL_FIRST_DELETE}}
     role, token = f"arn:aws:iam::{ACCOUNT}:role/any", {"Fn::GetAtt": ["Provider", "Arn"]}
     code["LoggingConfig"] = {"LogGroup": {"Ref": "Log"}}
     resources["Log"] = {"Type": "AWS::Logs::LogGroup", "Properties": {}}
     resources["Provider"] = {"Type": "AWS::Lambda::Function", "Properties": code | {"Role": role}}
-    resources["Stuck"] = {"Type": "Custom::Stuck", "Properties": {"ServiceToken": token}}
+    properties = {"ServiceToken": token, "Marker": str(emulator.folder / "failed-once")}
+    resources["Stuck"] = {"Type": "Custom::Stuck", "Properties": properties}
     interrupt_after_install(emulator, monkeypatch)
     before = list_resources(emulator)
     result = run_smoke(emulator)
@@ -299,7 +328,7 @@ def test_failed_cleanup_is_listed_and_can_be_repeated(
     after = list_resources(emulator)
     assert (result.status, after | {"buckets": before["buckets"]}) == (1, before)
     left = set(after["buckets"]) - set(before["buckets"])
-    assert [bucket in result.output.partition("NOT DELETED")[2] for bucket in left] == [True, True]
+    assert [bucket in result.output.partition("NOT DELETED")[2] for bucket in left] == [True]
 
     result = run_smoke(emulator, "--cleanup", re.findall(r"--cleanup (\w+)", result.output)[-1])
     assert (result.status, list_resources(emulator)) == (0, before), result.output

@@ -29,12 +29,12 @@ from infra.fleet.definition import FleetMachineProps, build_fleet_definition
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.walkthrough import Inbox
 from scripts.emulator.server import ACCOUNT, Emulator
-from scripts.install.stacks import Stack
 from scripts.polling import poll
 from scripts.smoke import samples
 from scripts.smoke.checks import deployment, events, messages, reverts, workflows
 from scripts.smoke.recording import record_scan
 from scripts.smoke.results import Verdict
+from scripts.smoke.stacks import Stack
 
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/any"
 NOW = datetime.now(UTC)
@@ -91,8 +91,8 @@ def create_function(emulator: Emulator, name: str, code: str) -> None:
         ({"errorType": "MemoryError"}, Verdict.FAILS),
         ({"errorMessage": "Task timed out"}, Verdict.FAILS),
         ({"errorType": "UsageError"}, Verdict.HOLDS),
-        ({"errorType": "KeyError", "stackTrace": ['File "a.py", line 1, in <module>']}, Verdict.FAILS),
-        ({"errorType": "KeyError", "stackTrace": ['File "a.py", line 9, in handler']}, Verdict.HOLDS),
+        ({"errorType": "UsageError", "stackTrace": ['File "a.py", line 1, in <module>']}, Verdict.FAILS),
+        ({"errorType": "UsageError", "stackTrace": ['File "a.py", line 9, in handler']}, Verdict.HOLDS),
     ],
 )
 def test_function_must_reach_its_handler(clients: Clients, error: dict[str, Any], verdict: Verdict) -> None:

@@ -17,7 +17,7 @@ RUN_FIRST: Final = (
     "integration/notifications/test_month.py",
     "e2e/test_smoke.py",
     "integration/scan/test_recorded_cases.py",
-    "e2e/test_single_template.py",
+    "e2e/test_whole_account.py",
     "integration/notifications/test_alert_sequences.py",
     "e2e",
     "integration/remediation/write/test_revert_invariant.py",

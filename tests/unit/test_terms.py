@@ -36,7 +36,7 @@ EXCEPTIONS: Final = (
 INTERNAL: Final = (
     "acceptance", "approval gate", "change event", "control bucket", "event log", "finding history",
     r"\bgaps?\b", "hub account", "member account", "reader role", "reports bucket", "responder",
-    "revert role", "severity override", "single template", "suppress", "watched stack",
+    "revert role", "severity override", "suppress", "watched stack",
 )  # fmt: skip
 """Patterns of terms that the architecture page defines, and that a user of the command does not know."""
 RETIRED_IN_CODE: Final = {

@@ -217,6 +217,17 @@ class Clients:
         configured: str | None = self._session._session.get_config_variable("ca_bundle")
         return configured or os.environ.get("REQUESTS_CA_BUNDLE")
 
+    def export_mfa_session(self) -> dict[str, str]:
+        """Return the credentials as environment variables if the profile needs an MFA code, or else {}."""
+        if "mfa_serial" not in self._session._session.get_scoped_config():
+            return {}
+        credentials = self._session.get_credentials().get_frozen_credentials()
+        return {
+            "AWS_ACCESS_KEY_ID": credentials.access_key,
+            "AWS_SECRET_ACCESS_KEY": credentials.secret_key,
+            "AWS_SESSION_TOKEN": credentials.token or "",
+        }
+
     @cached_property
     def account_id(self) -> str:
         """The caller's account id. Raises CredentialsError or ConfigurationError if the request fails."""

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from typing import Final, TypeAlias
 
 from driftwarden.aws.data_actions import is_data_action
-from driftwarden.core.installation import Installation, get_installation, join_advice
+from driftwarden.core.installation import advise_additions, is_deployed, join_advice
 
 READ_ACTION_PATTERN: Final = (
     r"[a-z0-9-]+:(?:GET|(?:Admin|Batch)?(?:Describe|Get|List|Lookup|Search|View)[A-Za-z0-9]*)"
@@ -58,8 +58,9 @@ def format_config_advice(name: str, values: Iterable[str]) -> str:
     The CLI names the setting too, because `--role-arn` may have given it a scanner's reader role.
     """
     listed = list(values)
-    fallback = f"if the caller is a role of the deployment, that setting is `{name} = {json.dumps(listed)}`"
-    return get_installation().advise_additions({name: listed}) or fallback
+    if is_deployed():
+        return advise_additions({name: listed})
+    return f"if the caller is a role of the deployment, that setting is `{name} = {json.dumps(listed)}`"
 
 
 def format_key_advice(key_arn: str) -> str:
@@ -92,7 +93,7 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
 
     if denied := find_denied_action(message):
         names = [denied]
-    elif get_installation() is Installation.NONE:
+    elif not is_deployed():
         names = list(actions)
     else:
         # A scanner's role is generated from the same actions, apart from those that read data.
@@ -109,7 +110,7 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
         return _OWN_DENY_ADVICE
     elif all(re.fullmatch(READ_ACTION_PATTERN, name) for name in names):
         advice = format_config_advice("extra_read_actions", names)
-    elif get_installation() is not Installation.NONE:
+    elif is_deployed():
         advice = "a deployment's scans get only read actions, so check this resource with the CLI"
     else:
         advice = ""

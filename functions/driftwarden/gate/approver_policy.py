@@ -9,7 +9,7 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import NotAllowed
-from driftwarden.core.installation import Installation, get_installation, join_advice
+from driftwarden.core.installation import advise_change
 from driftwarden.gate.documents import Decision
 from driftwarden.gate.execution_verifier import ExecutionInfo, ExecutionVerifier
 from driftwarden.gate.identity import (
@@ -108,11 +108,11 @@ class ApproverPolicy:
         """
         for identity in (requester, *approvers):
             if not identity.person:
-                advice = get_installation().advise("or add the role to personal_identities")
+                advice = advise_change("or add the role to personal_identities")
                 raise NotAllowed(
                     f"{identity.arn} does not identify an individual, and a revert requires two people. "
                     "Nothing was changed. "
-                    f"{join_advice('Request and approve as IAM Identity Center or IAM users', advice)}. "
+                    f"Request and approve as IAM Identity Center or IAM users; {advice}. "
                     f"{_advise_working_alone()}"
                 )
 
@@ -137,5 +137,4 @@ class ApproverPolicy:
 
 
 def _advise_working_alone() -> str:
-    installation = get_installation(default=Installation.CONFIG_FILE)
-    return f"If you work alone, {installation.advise_value('four_eyes', 'false', 'no')}."
+    return f"If you work alone, {advise_change('set `four_eyes` to false')}."

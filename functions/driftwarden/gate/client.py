@@ -16,6 +16,7 @@ from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError, GateError, PlanMismatch, UnknownPlan
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.installation import advise_change
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import find_deployment
@@ -110,7 +111,7 @@ class ApprovalClient:
         if missing:
             raise ConfigurationError(
                 f"The deployment {deployment} does not allow reverts ({', '.join(missing)} missing). To add "
-                f"it, {found.main.installation.advise_value('revert', 'true', 'yes')}."
+                f"it, {advise_change('set `revert` to true')}."
             )
         return cls(
             clients=found.clients,

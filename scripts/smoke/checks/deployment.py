@@ -15,11 +15,11 @@ from driftwarden.state.cloudformation.api import Item
 from scripts.polling import poll
 from scripts.smoke.results import Result, Verdict
 
-_REJECTIONS: Final = ("UsageError", "KeyError")
-"""The `errorType` with which a handler rejects an empty event. The custom resource's raises KeyError."""
+_REJECTION: Final = "UsageError"
+"""The `errorType` with which a handler rejects an empty event."""
 _EMULATOR_ERROR: Final = "Runtime.HandlerError"
 """The emulator gives every exception this type, so only the message shows a rejection."""
-_REJECTION_MESSAGE: Final = re.compile(r"The (event|input) is not|Invalid fleet event|'ResourceProperties'")
+_REJECTION_MESSAGE: Final = re.compile(r"The (event|input) is not|Invalid fleet event")
 
 
 def check_functions_start(clients: Clients, functions: Sequence[str]) -> Result:
@@ -51,7 +51,7 @@ def _is_rejection(error: Mapping[str, Any]) -> bool:
     if error.get("errorType") == _EMULATOR_ERROR:
         return bool(_REJECTION_MESSAGE.match(error["errorMessage"]))
     is_during_import = "in <module>" in str(error.get("stackTrace"))
-    return error.get("errorType") in _REJECTIONS and not is_during_import
+    return error.get("errorType") == _REJECTION and not is_during_import
 
 
 def check_log_line(clients: Clients, function: str, seconds: float) -> Result:
@@ -73,7 +73,7 @@ def check_lifecycle_rules(stack_events: Sequence[Item], template: Mapping[str, A
     counts = {
         name: len(resource["Properties"]["LifecycleConfiguration"]["Rules"])
         for name, resource in template["Resources"].items()
-        if "LifecycleConfiguration" in resource["Properties"]
+        if "LifecycleConfiguration" in resource.get("Properties", {})
     }
     if missing := sorted(counts.keys() - created):
         return Result(Verdict.NOT_CHECKED, f"The stack failed before it had created {', '.join(missing)}.")

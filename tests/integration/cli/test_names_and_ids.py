@@ -25,7 +25,8 @@ READING = ("explain {}", "status {}", "history {}", "scan {}")
 CHANGING = ("drift {}", "drift {} --revert --yes", "drift {} --accept --yes", "keep {} --template shop.json")
 """The commands that take a stack or a complete id."""
 ID_ONLY = ("accept {} --reason fix --yes", "ignore {} --reason fix --yes", "drift --only {} --revert --yes")
-STACK_ONLY = ("explain {} Jobs", "permissions {}", "init {}")
+EXISTING_ONLY = ("explain {} Jobs", "permissions {}")
+STACK_ONLY = (*EXISTING_ONLY, "init {}")
 REQUEST = "revert request {} --reason undo"
 """The gate looks up its names and complete ids. See tests/integration/gate/."""
 
@@ -71,7 +72,7 @@ def run(
     ("commands", "argument", "messages"),
     [
         (READING + CHANGING + STACK_ONLY, "Shpo", ("No stack matches Shpo.", "Did you mean: Shop?")),
-        (READING + CHANGING + STACK_ONLY, "shop*", ("No stack matches shop*.", "Did you mean: Shop?")),
+        (READING + CHANGING + EXISTING_ONLY, "shop*", ("No stack matches shop*.", "Did you mean: Shop?")),
         (READING + CHANGING + STACK_ONLY, "123456789012/Shpo", ("No stack matches", "Did you mean: Shop?")),
         (READING + CHANGING + STACK_ONLY, "Prod/Cart", ("No stack", "Prod/Cart")),
         (READING + CHANGING + STACK_ONLY, ID[:12], ("No stack matches", "copy the complete id")),
@@ -90,6 +91,11 @@ def test_every_command_fails_for_an_unknown_argument(
         assert (result.status, result.out) == (1, ""), command
         assert all(message in result.err for message in messages), (command, result.err)
     assert (account.get_timeout(), account.read_bucket("control")) == (90, "")
+
+
+def test_init_warns_of_a_mistyped_pattern(run: Run) -> None:
+    result = run("init {}", "shop*")
+    assert (result.status, "Did you mean: Shop?" in result.err) == (0, True)
 
 
 def test_start_of_an_id_selects_its_finding(run: Run) -> None:

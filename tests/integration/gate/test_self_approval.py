@@ -50,12 +50,8 @@ def test_requester_can_approve_without_four_eyes(
     assert gate.live("Orders") == 30
 
 
-@pytest.mark.parametrize(
-    ("installation", "advice"), [("template", "FourEyes .* to no"), ("config-file", "`four_eyes` to false")]
-)
-def test_refusal_names_the_switch(monkeypatch: pytest.MonkeyPatch, installation: str, advice: str) -> None:
-    monkeypatch.setenv("DRIFTWARDEN_INSTALLATION", installation)
-    with pytest.raises(NotAllowed, match=advice):
+def test_refusal_names_the_switch() -> None:
+    with pytest.raises(NotAllowed, match="`four_eyes` to false"):
         POLICY.refuse_self_approval(ANN, ANN)
 
 

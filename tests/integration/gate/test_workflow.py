@@ -32,12 +32,10 @@ from tests.support.handlers.scanner import ScannerHarness
 SECRET = "correct-horse/battery+staple"
 
 
-def test_approval_metric_names_the_deployment(gate: GateHarness, harness: ScannerHarness) -> None:
+def test_ordinary_request_emits_no_metric_for_an_alarm(gate: GateHarness, harness: ScannerHarness) -> None:
     gate.drift("Orders")
     gate.request_approval(gate.plan())
-    (record,) = (record for record in harness.metrics() if "ApprovalsWanted" in record)
-    assert record["_aws"]["CloudWatchMetrics"][0]["Dimensions"] == [["deployment"]]
-    assert record["deployment"] == "Driftwarden"
+    assert [record for record in harness.metrics() if "deployment" in record] == []
 
 
 def test_nothing_drifted_means_nothing_to_revert(gate: GateHarness) -> None:

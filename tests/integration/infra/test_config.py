@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from pydantic import BaseModel, ValidationError
 
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import StackRef
 from driftwarden.fleet.discovery.sources import build_fleet_sources
-from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack, load_config
+from infra.config.models import load_config
 from infra.config.review import iter_warnings, reject_placeholders
 from tests.support.paths import ROOT
 
@@ -137,41 +135,22 @@ def test_scanner_role_settings_conflict_with_role_arn(write_config: ConfigWriter
 
 
 FLEET = '[[fleets]]\nname = "all"\n'
-REMOVED_SETTINGS = [
-    ("state_file", "state.json", "`resource_types`, and the roles that reverts may pass in `pass_roles`"),
-    ("deployers", ["arn:aws:sts::111122223333:assumed-role/pipeline/*"], "Delete it"),
-    ("alarms", "stack", "each listed stack has two alarms"),
-    ("metrics", "deployment", 'Write "stack" or "none"'),
-    ("outcome_subscriptions", ["dev@example.com"], "Add these recipients to `approval_subscriptions`"),
-    ("approver_groups", {}, "`approvers`, and set their number in `approvals`"),
-    ("chat", True, "every deployment has the chat topic"),
-    ("attribution", False, "scans always look up authors"),
-]
 
 
-@pytest.mark.parametrize(("name", "value", "advice"), REMOVED_SETTINGS)
-class TestRemovedSetting:
-    @pytest.mark.parametrize(
-        ("key", "table"), [("stacks.0", SHOP), ("fleets.0", FLEET), ("defaults", f"{SHOP}[defaults]\n")]
-    )
-    def test_file_gets_advice_at_its_line(
-        self, write_config: ConfigWriter, key: str, table: str, name: str, value: object, advice: str
-    ) -> None:
-        with pytest.raises(ConfigurationError) as raised:
-            load_config(write_config(f"{table}{name} = {json.dumps(value)}\n"))
-        (error,) = raised.value.lines
-        assert f":{len(table.splitlines()) + 1}: {key}.{name}: " in error
-        assert "was removed" in error
-        assert advice in error
-
-    @pytest.mark.parametrize("model", [DeploymentDefaults, WatchedStack, ScheduledFleet])
-    def test_library_gets_advice(self, model: type[BaseModel], name: str, value: object, advice: str) -> None:
-        with pytest.raises(ValidationError) as raised:
-            model(**{name: value})
-        assert advice in str(raised.value)
+@pytest.mark.parametrize(
+    ("key", "table"), [("stacks.0", SHOP), ("fleets.0", FLEET), ("defaults", f"{SHOP}[defaults]\n")]
+)
+def test_unknown_setting_is_an_error_at_its_line(write_config: ConfigWriter, key: str, table: str) -> None:
+    with pytest.raises(ConfigurationError, match=f":{len(table.splitlines()) + 1}: {key}.chat: "):
+        load_config(write_config(f"{table}chat = true\n"))
 
 
-def test_each_removed_setting_of_a_table_is_named(write_config: ConfigWriter) -> None:
+def test_several_regions_in_one_value_are_refused(write_config: ConfigWriter) -> None:
+    with pytest.raises(ConfigurationError, match="one region or pattern"):
+        load_config(write_config(f'{FLEET}regions = ["eu-west-1,us-east-1"]'))
+
+
+def test_each_unknown_setting_of_a_table_is_named(write_config: ConfigWriter) -> None:
     with pytest.raises(ConfigurationError) as raised:
         load_config(write_config(f"{SHOP}chat = true\nattribution = true\n"))
     assert [line.split(": ")[1] for line in raised.value.lines] == ["stacks.0.chat", "stacks.0.attribution"]

@@ -32,6 +32,7 @@ READER = "arn:aws:iam::444455556666:role/driftwarden-reader"
 CONFIG = f"""
 [defaults]
 alert_subscriptions = ["ops@example.com"]
+memory_size = 1024
 urgent_subscriptions = ["https://pager.example.com/sns"]
 alert_owners = {{ "team-shop" = ["shop@example.com"] }}
 
@@ -65,6 +66,17 @@ def fleets(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
     folder = tmp_path_factory.mktemp("fleets")
     (folder / "fleets.toml").write_text(CONFIG)
     return synthesize(folder / "fleets.toml", folder / "out", validated=True)
+
+
+def test_no_role_can_revert_by_default(fleets: SynthesizedApp) -> None:
+    actions = collect_actions(fleets.get_allow_statements(""))
+    assert "sqs:SendMessage" in actions
+    assert "sqs:SetQueueAttributes" not in actions
+
+
+def test_one_setting_gives_the_memory_of_all_functions(fleets: SynthesizedApp) -> None:
+    functions = fleets.find_resources("AWS::Lambda::Function").values()
+    assert {function["MemorySize"] for function in functions} == {1024}
 
 
 class TestFleetDefinition:

@@ -593,11 +593,18 @@ class TestConfiguration:
         machines = json.dumps(list(assembly.find_resources("AWS::StepFunctions::StateMachine").values()))
         assert ("Identify" in machines) is identifies
 
+    def test_listed_stack_can_have_reverts_and_a_secret_pattern(
+        self, write_config: Callable[[str], Path], tmp_path: Path
+    ) -> None:
+        pattern = "arn:aws:secretsmanager:*:111122223333:secret:shop/*"
+        assembly = synthesize(write_config(f'{SHOP}revert = true\nsecrets = ["{pattern}"]'), tmp_path / "out")
+        assert pattern in json.dumps(assembly.get_allow_statements("GatePlanner"))
+
     def test_alarms_watch_the_metrics_of_their_own_deployment(self, example: SynthesizedApp) -> None:
         alarms = example.find_resources("AWS::CloudWatch::Alarm").values()
         dimensions = {alarm.get("MetricName"): alarm.get("Dimensions") for alarm in alarms}
         own = [{"Name": "deployment", "Value": "Driftwarden"}]
-        assert dimensions["ApprovalsWanted"] == dimensions["CallsRefused"] == own
+        assert dimensions["CallsRefused"] == own
 
     def test_requests_go_to_chat_and_to_the_subscribers_of_alerts(
         self, write_config: Callable[[str], Path], tmp_path: Path

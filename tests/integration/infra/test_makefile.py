@@ -46,17 +46,7 @@ def test_no_target_splits_the_path_of_the_clone(clone: Path) -> None:
 def test_help_lists_the_targets_for_users_and_the_contributing_page_the_others(clone: Path) -> None:
     text = run_make(clone, "help")
     listed = set(re.findall(r"^  make (\S+)", text, re.MULTILINE))
-    assert listed == {
-        "demo",
-        "test",
-        "emulator",
-        "smoke",
-        "install",
-        "bootstrap",
-        "synth",
-        "deploy",
-        "destroy",
-    }
+    assert listed == {"demo", "test", "emulator", "smoke", "synth", "deploy", "destroy"}
     assert max(map(len, text.splitlines())) <= 80
 
     (targets,) = re.findall(r"^\.PHONY: (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)
@@ -64,14 +54,14 @@ def test_help_lists_the_targets_for_users_and_the_contributing_page_the_others(c
     assert set(targets.split()) - listed - set(re.findall(r"make ([\w-]+)", page)) == set()
 
 
-@pytest.mark.parametrize("target", ["synth", "bootstrap", "deploy"])
+@pytest.mark.parametrize("target", ["synth", "deploy"])
 @pytest.mark.parametrize("config", ["my stacks.toml", "/my files/stacks.toml"])
 def test_configuration_path_can_have_a_space(clone: Path, target: str, config: str) -> None:
     assert f"config={clone / config}" in list_command_words(clone, target, f"CONFIG={config}")
 
 
 def test_deploying_installs_no_development_tools(clone: Path) -> None:
-    words = list_command_words(clone, "install", "smoke", "template", "bootstrap", "deploy", "destroy")
+    words = list_command_words(clone, "smoke", "synth", "deploy", "destroy")
     assert [word for word in words if word.endswith("requirements.txt")] == ["infra/requirements.txt"]
 
 

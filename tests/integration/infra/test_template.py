@@ -10,6 +10,8 @@ from typing import Any, cast
 
 import pytest
 
+from driftwarden.version import __version__
+from infra.bootstrap import MIN_VERSION
 from infra.config.models import load_config
 from infra.scanner.monitoring import compute_evaluation_periods
 from infra.scanner.schedule import compute_scan_interval, compute_window_minutes, stagger_schedule
@@ -48,7 +50,7 @@ def test_a_scanner_runs_with_production_settings(example: SynthesizedApp, stack:
     assert function["TracingConfig"] == {"Mode": "Active"}
     assert function["LoggingConfig"]["LogFormat"] == "JSON"
     assert "ReservedConcurrentExecutions" not in function
-    assert function["Environment"]["Variables"]["DRIFTWARDEN_INSTALLATION"] == "config-file"
+    assert function["Environment"]["Variables"]["DRIFTWARDEN_DEPLOYED"] == "true"
     log = example.find_resources("AWS::Logs::LogGroup")[function["LoggingConfig"]["LogGroup"]["Ref"]]
     assert log["RetentionInDays"] == 90
     assert "KmsKeyId" in log
@@ -480,3 +482,12 @@ def test_defaults_detect_a_dead_scanner_without_custom_metrics(member_defaults: 
     }
     assert set(alarms) == {("AWS/Lambda", "Errors"), ("AWS/Lambda", "Invocations")}
     assert alarms["AWS/Lambda", "Invocations"]["InsufficientDataActions"]
+
+
+def test_description_shows_the_deployed_version(example: SynthesizedApp) -> None:
+    assert example.templates["Driftwarden"]["Description"].endswith(f"version {__version__}")
+
+
+def test_deploy_accepts_the_oldest_bootstrap_version_that_the_cdk_accepts(example: SynthesizedApp) -> None:
+    artifacts = json.loads(example.path.with_name("manifest.json").read_text())["artifacts"]
+    assert artifacts["Driftwarden"]["properties"]["requiresBootstrapStackVersion"] == MIN_VERSION

@@ -378,7 +378,6 @@ def test_no_secret_of_a_stack_or_a_request_is_stored_or_sent(fleet: CreationFlee
     ("table", "is_on"),
     [
         ({"unmanaged_resources": False}, False),
-        ({"unmanaged_resources": "no"}, False),
         ({"include": ["Shop*"]}, False),
         ({"include": ["Shop*"], "unmanaged_resources": True}, True),
     ],

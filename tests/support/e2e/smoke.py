@@ -34,6 +34,7 @@ def run_smoke(emulator: Emulator, *arguments: str, answer: str = "y", **variable
     with emulator.as_environment(), chdir(emulator.folder):
         REPORT.unlink(missing_ok=True)
         options = ["--target=local", *arguments]
+        variables["CDK_DISABLE_CLI_TELEMETRY"] = "true"
         result = CliRunner().invoke(smoke, options, answer, variables, catch_exceptions=False)
         return SmokeResult(result.exit_code, result.output, REPORT.read_text() if REPORT.exists() else "")
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 from pathlib import Path
 from typing import Any
@@ -108,8 +109,8 @@ def test_never_overwrites_a_file(run: CliRunner) -> None:
     assert "already exists" in result.err
 
 
-def test_writes_nothing_without_stacks_or_with_an_invalid_subscriber(run: CliRunner) -> None:
-    assert run("init").status == 1
+def test_writes_nothing_for_an_unknown_stack_or_an_invalid_subscriber(run: CliRunner) -> None:
+    assert run("init", "Shop").status == 1
     put_state("Shop", {})
     assert "expected an email address" in run("init", "--subscribe", "ops").err
     assert not CONFIG.exists()
@@ -147,18 +148,49 @@ def test_pattern_writes_a_fleet_with_the_secrets_of_its_stacks(run: CliRunner, p
         ("Shop*", "*shop", ["shop", "shop-2"]),
     ],
 )
-def test_further_name_prints_what_to_append(
-    run: CliRunner, first: str, second: str, names: list[str]
-) -> None:
+def test_further_name_is_appended(run: CliRunner, first: str, second: str, names: list[str]) -> None:
     put_state("Shop", {})
     put_state("Webshop", {})
     run("init", first)
     before = CONFIG.read_text()
-    result = run("init", second)
-    assert (result.status, CONFIG.read_text()) == (1, before)
-    assert ("Append the lines" in result.err, "--output" in result.err) == (True, False)
-    CONFIG.write_text(before + result.out)
+    assert run("init", second, "--yes").status == 0
+    assert CONFIG.read_text().startswith(before)
     assert [table.name for table in load_config(CONFIG).tables] == names
+
+
+@pytest.mark.parametrize(("answer", "status"), [("y\n", 0), ("n\n", 1), ("", 1)])
+def test_table_is_appended_only_after_its_preview_is_confirmed(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch, answer: str, status: int
+) -> None:
+    put_state("Shop", {})
+    before = b"# Ours\r\n[defaults] # no line end"
+    CONFIG.write_bytes(before)
+    monkeypatch.setattr("sys.stdin", io.StringIO(answer))
+    result = run("init", "Shop")
+    table = f'[[stacks]]\nname = "Shop"\nregion = "{REGION}"\nsource = "cdkd"\n'
+    assert (result.status, table in result.out) == (status, True)
+    appended = before + f"\n\n{table}".replace("\n", "\r\n").encode()
+    assert CONFIG.read_bytes() == (before if status else appended)
+
+
+def test_file_with_an_inline_array_is_not_corrupted(run: CliRunner) -> None:
+    put_state("Shop", {})
+    CONFIG.write_text("stacks = []\n")
+    assert "Add the settings above" in run("init", "Shop", "--yes").err
+    assert CONFIG.read_text() == "stacks = []\n"
+
+
+@pytest.mark.parametrize(("names", "pattern"), [(["staging-*"], "staging-*"), ([], "*")])
+def test_fleet_of_future_stacks_is_a_warning(run: CliRunner, names: list[str], pattern: str) -> None:
+    assert "stacks that you create later" in run("init", *names).err
+    assert [fleet.include for fleet in load_config(CONFIG).fleets] == [[pattern]]
+
+
+@pytest.mark.parametrize("setting", ['regions = ["ap-*"]', 'organization_id = "o-0123456789"'])
+def test_fleet_elsewhere_does_not_cover_future_stacks(run: CliRunner, setting: str) -> None:
+    CONFIG.write_text(f'[[fleets]]\nname = "other"\n{setting}\n')
+    run("init", "staging-*", "--yes")
+    assert [fleet.name for fleet in load_config(CONFIG).fleets] == ["other", "staging"]
 
 
 @pytest.mark.parametrize(("first", "second"), [("Shop", "Shop"), ("*", "Shop"), ("*", "Sh*"), ("Sh*", "Sh*")])
@@ -182,4 +214,4 @@ def test_covered_stack_is_not_added_again(run: CliRunner, first: str, second: st
 def test_stack_of_the_same_name_elsewhere_covers_nothing(run: CliRunner, table: str) -> None:
     put_state("Shop", {})
     CONFIG.write_text(table)
-    assert 'name = "Shop"' in run("init", "Shop").out
+    assert 'name = "Shop"' in run("init", "Shop", "--yes").out

@@ -1,7 +1,7 @@
 """Discovery of a Driftwarden deployment from its CloudFormation stacks.
 
-A deployment's main stack has the buckets. A deployment that was made from a configuration file also has
-dependent stacks, such as `Driftwarden-fleets` and `Driftwarden-scanners-3`.
+A deployment's main stack has the buckets. The scanners are in its dependent stacks, such as
+`Driftwarden-fleets` and `Driftwarden-scanners-3`.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Final, TypeVar
@@ -23,8 +23,7 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.deployment_outputs import (
     REPORTS_OUTPUT,
 )
-from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, UsageError
-from driftwarden.core.installation import TEMPLATE_REFUSAL, Installation
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.deployment.region_search import DescribedStack, describe_stack, find_main_stack
 from driftwarden.fleet.discovery.inventory import StackInventory
@@ -100,7 +99,7 @@ class Deployment:
         Raises:
             ConfigurationError: A request failed.
         """
-        if self.main.installation is not Installation.CONFIG_FILE:
+        if not self.main.is_own:
             return ()
         return (*self._describe_dependents(["fleets"]), *self._find_scanner_stacks())
 
@@ -124,7 +123,7 @@ class Deployment:
         with translate_aws_errors(f"describe the stacks of {self.main.name}"):
             stacks = map_concurrently(describe, (f"{self.main.name}-{suffix}" for suffix in suffixes), 5)
             # The main stack of another deployment can have a matching name.
-            return [stack for stack in stacks if stack and stack.is_standalone and not stack.has_buckets]
+            return [stack for stack in stacks if stack and stack.is_own and not stack.has_buckets]
 
     @property
     def stacks(self) -> tuple[DescribedStack, ...]:
@@ -144,7 +143,7 @@ class Deployment:
         if key not in self.main.outputs:
             raise ConfigurationError(
                 f"Stack {self.main.name} is {self.main.status} and has no output {key}. "
-                f"Check its events, then {self.main.installation.deploy_advice}."
+                "Check its events, then run `make deploy`."
             )
         return self.main.outputs[key]
 
@@ -174,11 +173,6 @@ class Deployment:
                     if row and "PhysicalResourceId" in row:
                         resources[row["ResourceType"]].append(row["PhysicalResourceId"])
         return resources
-
-    def refuse_template(self) -> None:
-        """Raise UsageError if it is the single template, whose resources have other logical ids."""
-        if self.main.is_template and self.main.has_buckets:
-            raise UsageError(TEMPLATE_REFUSAL.format(stack=self.main.name, region=self.clients.region))
 
     def format_command(self, *arguments: str) -> str:
         """Return a CLI command line that addresses this deployment."""
@@ -241,21 +235,6 @@ def describe_deployment(clients: Clients, name: str = DEFAULT_DEPLOYMENT) -> Dep
             "Check the account, the region and --deployment."
         )
     return Deployment(clients=clients, main=stack)
-
-
-def stop_running_executions(clients: Clients, machine_arns: Iterable[str]) -> None:
-    """Stop the running executions of state machines that are about to be deleted.
-
-    A state machine is deleted only when its executions have ended (Step Functions API reference,
-    DeleteStateMachine). A reminder waits for most of the approval timeout, even after a decision.
-    """
-    client = clients.retrying_client("stepfunctions")
-    executions = clients.get_paginator("stepfunctions", "list_executions")
-    for machine in machine_arns:
-        with suppress(client.exceptions.StateMachineDoesNotExist):
-            pages = executions.paginate(stateMachineArn=machine, statusFilter="RUNNING")
-            for arn in list(pages.search("executions[].executionArn")):
-                client.stop_execution(executionArn=arn, cause="The state machine is being deleted.")
 
 
 @contextmanager

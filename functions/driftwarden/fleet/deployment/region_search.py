@@ -24,11 +24,9 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.deployment_outputs import (
     CONTROL_OUTPUT,
     REPORTS_OUTPUT,
-    TEMPLATE_PARAMETERS,
-    is_standalone_stack,
+    is_own_stack,
 )
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DeploymentUnavailable
-from driftwarden.core.installation import Installation
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.state.cloudformation.api import is_missing_stack
 
@@ -46,7 +44,6 @@ class DescribedStack:
     status: str
     description: str
     outputs: Mapping[str, str]
-    parameters: frozenset[str] = frozenset()
 
     @property
     def has_buckets(self) -> bool:
@@ -54,23 +51,9 @@ class DescribedStack:
         return REPORTS_OUTPUT in self.outputs or CONTROL_OUTPUT in self.outputs
 
     @property
-    def is_template(self) -> bool:
-        """Whether it was created from the single template."""
-        return self.is_standalone and TEMPLATE_PARAMETERS["revert"] in self.parameters
-
-    @property
-    def installation(self) -> Installation:
-        """How a main stack was deployed."""
-        if self.is_template:
-            return Installation.TEMPLATE
-        if self.is_standalone:
-            return Installation.CONFIG_FILE
-        return Installation.CDK_APP
-
-    @property
-    def is_standalone(self) -> bool:
-        """Whether Driftwarden defines it, as opposed to a user's CDK app that embeds the constructs."""
-        return is_standalone_stack(self.description, self.outputs)
+    def is_own(self) -> bool:
+        """Whether Driftwarden defines it, as opposed to another stack with the same name."""
+        return is_own_stack(self.description, self.outputs)
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,7 +128,7 @@ def _search(name: str, regions: Iterable[str], get_client: Callable[[str, str], 
         except AWS_ERRORS as error:
             found.errors[region] = error
             return
-        if stack and (stack.has_buckets or stack.is_standalone):
+        if stack and (stack.has_buckets or stack.is_own):
             found.stacks[region] = stack
 
     map_concurrently(describe, regions, MAX_CONNECTIONS)
@@ -198,7 +181,6 @@ def describe_stack(client: Any, name: str) -> DescribedStack | None:
         status=stack["StackStatus"],
         description=stack.get("Description", ""),
         outputs={output["OutputKey"]: output["OutputValue"] for output in stack.get("Outputs", [])},
-        parameters=frozenset(parameter["ParameterKey"] for parameter in stack.get("Parameters", [])),
     )
 
 

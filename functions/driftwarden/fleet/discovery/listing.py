@@ -18,7 +18,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, StateBucketNotFound, StateError
-from driftwarden.core.installation import Installation, get_installation
+from driftwarden.core.installation import advise_change
 from driftwarden.core.model import REGION_PATTERN, SourceKind, StackRef
 from driftwarden.core.stack_query import is_pattern
 from driftwarden.fleet.discovery.sources import StateSource
@@ -127,7 +127,7 @@ def _list_region(clients: Clients, region: str) -> StackListing:
 
 
 def _advise_on_regions() -> str:
-    return get_installation(Installation.CONFIG_FILE).advise_value("regions", "the regions that you use")
+    return advise_change("set `regions` to the regions that you use")
 
 
 def _select_regions(source: StateSource, clients: Clients) -> list[str]:

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from itertools import product
-from typing import Annotated, Any, Final
+from typing import Annotated, Any
 
-from pydantic import AfterValidator, BaseModel, Field, StringConstraints
+from pydantic import BaseModel, Field, StringConstraints
 
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import SourceKind, StackRef
@@ -27,8 +27,7 @@ from driftwarden.core.settings import (
 )
 
 ShortString = Annotated[str, StringConstraints(min_length=1, max_length=256)]
-_SPLIT_AT_COMMAS: Final = AfterValidator(lambda values: ",".join(values).split(","))
-"""The single template passes a list as one parameter value."""
+RegionPattern = Annotated[str, StringFormat(r"[^,\s]{1,256}", "one region or pattern, such as `eu-*`")]
 OrganizationId = Annotated[str, StringFormat(r"o-[a-z0-9]{10,32}", "an organization id: `o-...`")]
 UnitId = Annotated[
     str, StringFormat(r"r-[a-z0-9]{4,32}|ou-[a-z0-9]{4,32}-[a-z0-9]{8,32}", "an id: `ou-...` or `r-...`")
@@ -74,14 +73,13 @@ class FleetDefinition(SourceSettings):
     """The sources that `revert` covers. If empty, the fleet's `source`, or else only CloudFormation."""
     role_arns: list[RoleArn] = []
     """Reader roles in other accounts. Without these or an organization, this account is scanned."""
-    regions: Annotated[list[ShortString], Field(min_length=1), _SPLIT_AT_COMMAS] = ["*"]
-    """Glob patterns of the regions to scan. One value may hold several, separated by commas."""
+    regions: Annotated[list[RegionPattern], Field(min_length=1)] = ["*"]
+    """Glob patterns of the regions to scan."""
     include: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
     """Glob patterns of the stack names to scan."""
     owners: dict[ShortString, ShortString] = {}
     """Owners by stack name pattern. The first match takes precedence over `owner`."""
-    # Not strict, because the single template passes "yes" or "no".
-    unmanaged_resources: Annotated[bool, Field(strict=False)] | None = None
+    unmanaged_resources: bool | None = None
     """Report new resources that belong to no stack. On by default, unless `include` limits the stacks."""
 
     @property

@@ -13,7 +13,7 @@ from typing import Final
 
 from driftwarden.aws.denials import explain_denied_write, find_denied_action, find_denied_resource
 from driftwarden.core.advice import RESTORE_BY_HAND
-from driftwarden.core.installation import Installation, get_installation
+from driftwarden.core.installation import advise_additions
 from driftwarden.gate.iam.admin_roles import find_admin_role
 from driftwarden.gate.iam.arn_formats import WILDCARD
 from driftwarden.gate.iam.pass_role import list_service_principals
@@ -134,5 +134,4 @@ def _find_missing_settings(
 def _advise_additions(settings: dict[str, list[str]]) -> str:
     if not settings:
         return ""
-    # Only a deployment has a revert role.
-    return get_installation(Installation.CONFIG_FILE).advise_additions(settings)
+    return advise_additions(settings)

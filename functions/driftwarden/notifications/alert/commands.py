@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command, format_stack_command
 from driftwarden.core.arns import get_arn_account
-from driftwarden.core.installation import get_installation
+from driftwarden.core.installation import advise_change
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
@@ -151,9 +151,8 @@ def _may_have_undo_by_other(update: Update) -> bool:
 def _list_failure_steps(report: ScanReport, commands: StackCommands) -> list[NextStep]:
     steps = []
     if report.is_state_missing:
-        advice = get_installation().advise("remove any entry for it")
-        if advice:
-            steps.append(NextStep(f"If the stack is gone for good, {advice}"))
+        advice = advise_change("remove any entry for it")
+        steps.append(NextStep(f"If the stack is gone for good, {advice}"))
     if not report.destroyed:
         steps.append(
             NextStep(f"The log of the scan's Lambda function has the details under {report.scan_id}")

@@ -89,7 +89,7 @@ def test_patterns_filter_stacks_and_assign_owners() -> None:
     changes = discover(
         {ACCOUNTS[0]: names, ACCOUNTS[1]: []},
         include=["Shop-*"],
-        regions=["ap-south-1,eu-*"],
+        regions=["ap-south-1", "eu-*"],
         owner="team-shop",
         owners={"Shop-pay*": "team-payments"},
     )

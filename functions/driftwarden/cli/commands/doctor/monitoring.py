@@ -19,7 +19,7 @@ from driftwarden.core.deployment_outputs import (
     URGENT_OUTPUT,
 )
 from driftwarden.core.formatting.names import join_names
-from driftwarden.core.installation import Installation
+from driftwarden.core.installation import advise_change
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.notifications.sinks.sns import get_owner_topic_prefix, is_confirmed, iter_subscriptions
 from driftwarden.reports.storage.s3 import AWS_ERRORS
@@ -121,10 +121,7 @@ def _check_alarms(deployment: Deployment, names: Sequence[str]) -> Iterator[Chec
     ]
     if missing:
         # An ordinary deployment does not create a deleted resource again.
-        if deployment.main.installation is Installation.CONFIG_FILE:
-            fix = "Restore them with `make deploy ARGS=--revert-drift`."
-        else:
-            fix = f"Restore them with a change set of {deployment.main.name} in the REVERT_DRIFT mode."
+        fix = "Restore them with `make deploy ARGS=--revert-drift`."
         yield Check("fail", "alarms", f"Deleted: {join_names(missing, _MAX_LISTED_NAMES)}.", fix)
     if muted:
         fix = f"Enable their actions, and make them notify {topic}."
@@ -169,10 +166,10 @@ def _check_unsubscribed_topic(deployment: Deployment, name: str, topic: str, *, 
 
     if topic == stack.outputs.get(ALARMS_OUTPUT):
         is_needed = True
-        advice = stack.installation.advise("set alarm_subscriptions")
+        advice = advise_change("set alarm_subscriptions")
     elif topic == stack.outputs.get(ALERTS_OUTPUT):
         is_needed = not has_chat
-        advice = stack.installation.advise("set alert_subscriptions")
+        advice = advise_change("set alert_subscriptions")
     else:
         is_owner_topic = _get_topic_name(topic).startswith(get_owner_topic_prefix(stack.name))
         is_needed = is_owner_topic and not has_chat

@@ -21,6 +21,7 @@ from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.errors import ConfigurationError, CredentialsError
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
+from driftwarden.core.installation import advise_change
 from driftwarden.fleet.deployment.lookup import (
     FleetScanTarget,
     StackScanTarget,
@@ -86,21 +87,20 @@ def _check_schema_age() -> Check:
 def _check_deployment(clients: Clients, name: str, *, send_test: bool) -> Iterator[Check]:
     deployment = find_deployment(clients, name)
     clients = deployment.clients
-    installation = deployment.main.installation
     scanners = deployment.list_targets(StackScanTarget)
     fleets = deployment.list_targets(FleetScanTarget)
     if unstable := [stack for stack in deployment.stacks if stack.status not in _STABLE_STATUSES]:
         statuses = " ".join(f"{stack.name} is {stack.status}." for stack in unstable)
-        yield Check("fail", "deployment", statuses, f"Check its events, then {installation.deploy_advice}.")
+        yield Check("fail", "deployment", statuses, "Check its events, then run `make deploy`.")
     elif not scanners and not fleets:
-        fix = installation.advise("add a stack or a fleet") or installation.deploy_advice
+        fix = advise_change("add a stack or a fleet")
         yield Check("fail", "deployment", f"{name} has no listed stack and no fleet.", f"To add one, {fix}.")
     else:
         counts = {"listed stack": len(scanners), "fleet": len(fleets)}
         watched = " and ".join(format_count(count, noun) for noun, count in counts.items() if count)
         yield Check("ok", "deployment", f"{name} in {clients.region} has {watched}.")
 
-    fix = f"To correct that, {installation.advise('check the name and `source` of the listed stack')}."
+    fix = f"To correct that, {advise_change('check the name and `source` of the listed stack')}."
     yield from check_sources(clients, scanners, fix)
     yield from catch_errors("last scan", check_scanners(deployment, scanners))
     for fleet in fleets:

@@ -9,11 +9,11 @@ from typing import Final
 
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES
 from driftwarden.cli.commands.doctor.check import Check, build_failure
-from driftwarden.cli.commands.doctor.stacks import TEMPLATE_SCOPE_FIX
 from driftwarden.core.advice import format_stack_command
 from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.installation import advise_change
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
@@ -43,8 +43,7 @@ def check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Chec
         count = sum(not member.ref.is_placeholder for member in inventory.members)
         yield Check("ok", name, f"It has {count} stack(s).")
     else:
-        settings = "check `source`, `include`, `regions` and `state_prefix`"
-        fix = deployment.main.installation.advise(settings, TEMPLATE_SCOPE_FIX)
+        fix = advise_change("check `source`, `include`, `regions` and `state_prefix`")
         yield Check("warn", name, "It has no stacks.", f"To add some, {fix}.")
 
     for marks in inventory.marks:

@@ -12,17 +12,16 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor.check import Check, catch_errors
-from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
 from driftwarden.core.errors import StateBucketNotFound
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
+from driftwarden.core.installation import advise_change
 from driftwarden.core.managed_stacks import is_bootstrap_stack
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.scan.sources import open_source
 from driftwarden.state.keys import DEFAULT_PREFIX
 
-TEMPLATE_SCOPE_FIX: Final = f"check the stack parameter {TEMPLATE_PARAMETERS['regions']} and the exclusions"
 _UNWATCHED: Final = "stacks not watched"
 
 
@@ -89,7 +88,7 @@ def _find_unwatched(
             names.append(f"{format_stack_name(ref)} in {ref.source}")
 
     if names:
-        fix = deployment.main.installation.advise("list them or add them to a fleet", TEMPLATE_SCOPE_FIX)
+        fix = advise_change("list them or add them to a fleet")
         yield Check("warn", _UNWATCHED, f"{', '.join(names)}.", f"To detect their drift, {fix}.")
     else:
         yield Check(

@@ -25,6 +25,7 @@ class InitOptions(ConnectionOptions):
     subscribe: tuple[str, ...]
     allow_reverts: bool
     output: Path | None
+    yes: bool
     regions: tuple[str, ...]
 
 
@@ -33,7 +34,7 @@ class InitOptions(ConnectionOptions):
     examples={
         "init --subscribe ops@example.com": "Watch this region's stacks, and send alerts by email",
         "init 'Shop-*'": "Watch the current and future stacks that match",
-        "init Billing": "If the file exists, print what to add to it",
+        "init Billing": "If the file exists, add this stack to it",
     },
 )
 @click.argument("stacks", nargs=-1, metavar="[STACK|PATTERN]...")
@@ -48,8 +49,9 @@ class InitOptions(ConnectionOptions):
     "-o",
     "--output",
     type=OutputPath(dir_okay=False, path_type=Path),
-    help="File to create. Default: watched-stacks.toml, in infra/ if that exists.",
+    help="File to create or extend. Default: watched-stacks.toml, in infra/ if that exists.",
 )
+@click.option("-y", "--yes", is_flag=True, help="Do not ask before adding to an existing file.")
 @stack_regions_option
 @connection_options
 @pass_options(InitOptions)
@@ -58,10 +60,10 @@ def init(options: InitOptions) -> int:
 
     Without names, the deployment will watch all current and future stacks of the regions that this command
     searches. A pattern limits that fleet to the stacks that match. A name gives that stack its own Lambda
-    function. You do not need this command if you use `make install`.
+    function.
 
     The file lists the secrets that the stacks reference, for you to review. The command reads no secret
-    value. It never changes a file: if the file exists, it prints the tables to append, and exits with 1.
+    value. If the file exists, it shows the new tables and asks before it appends them.
     """
     from driftwarden.cli.commands.init.run import run_init
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from pydantic import BaseModel
 
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.fleet.discovery.sources import FleetDefinition
+from driftwarden.core.stack_query import ALL_REGIONS
+from driftwarden.fleet.discovery.sources import FleetDefinition, RegionPattern
 
 
 class _Table(BaseModel):
@@ -15,7 +18,7 @@ class _Table(BaseModel):
     region: str = ""
     source: SourceKind | None = None
     include: list[str] = ["*"]
-    regions: list[str] = ["*"]
+    regions: list[RegionPattern] = ["*"]
     role_arn: str = ""
     role_arns: list[str] = []
     organization_id: str = ""
@@ -27,6 +30,16 @@ class ExistingFile(BaseModel):
     defaults: _Table = _Table()
     stacks: list[_Table] = []
     fleets: list[_Table] = []
+
+    def includes(self, pattern: str, regions: Sequence[str]) -> bool:
+        """Return whether a fleet of the caller's account has this pattern, or `*`, in all these regions."""
+        wanted = ["*"] if ALL_REGIONS in regions else regions
+        for table in self.fleets:
+            has_pattern = pattern in table.include or "*" in table.include
+            has_regions = all(map(FleetDefinition(regions=table.regions).selects_region, wanted))
+            if has_pattern and has_regions and not (table.role_arns or table.organization_id):
+                return True
+        return False
 
     def covers(self, ref: StackRef) -> bool:
         """Return whether a table selects this stack of the caller's account."""

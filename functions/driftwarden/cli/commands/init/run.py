@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
+import tomllib
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -19,13 +20,13 @@ from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.lookup.states import load_states
 from driftwarden.cli.session import CommandSession, create_session
-from driftwarden.core.errors import ConfigurationError, StateError, UsageError
+from driftwarden.core.errors import ConfigurationError, StateError, StateNotFound, UsageError
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.core.settings import SUBSCRIBER_FORMAT
 from driftwarden.core.stack_query import ALL_REGIONS, StackQuery, is_pattern
-from driftwarden.core.text_files import read_text
+from driftwarden.core.text_files import read_text, replace_text
 from driftwarden.core.toml_file import parse_toml
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment
 from driftwarden.fleet.discovery.sources import FleetDefinition
@@ -56,14 +57,15 @@ class _Selection:
 
 
 def run_init(options: InitOptions) -> int:
-    """Create the configuration file. A secret or key that cannot be described becomes a warning.
+    """Create or extend the configuration file. A secret or key that cannot be described becomes a warning.
 
     Raises:
-        UsageError: The file exists, a subscriber is invalid, the template is deployed or no stack matches.
-        StateError: The stacks cannot be listed.
+        UsageError: A subscriber is invalid, or the file exists and no stack is named.
+        StateError: The stacks cannot be listed, or a named one does not exist.
+        ConfigurationError: The existing file is invalid, or cannot be extended.
     """
     path = options.output or _get_default_path()
-    session = create_session(options, prints_document=path.exists(), regions=options.regions)
+    session = create_session(options, regions=options.regions)
     if path.exists() and not options.stacks:
         raise UsageError(
             f"{path} already exists and was not changed. To add a stack, run `driftwarden init STACK`."
@@ -76,14 +78,12 @@ def run_init(options: InitOptions) -> int:
     deployment = None
     with suppress(ConfigurationError):  # `make deploy` checks again.
         deployment = find_deployment(session.clients)
-        deployment.refuse_template()
 
     search = StackSearch(session, options.stacks)
     options, selection = _select(session, options, search)
     search.coverage.print_summary(list({*selection.listed, *selection.discovered}))
     if path.exists():
-        _print_additions(session, options, search, selection, path)
-        return FAILED
+        return _append_tables(session, options, search, selection, path)
 
     defaults: _Settings = {"alert_subscriptions": list(dict.fromkeys(options.subscribe))}
     defaults |= _build_state_settings(session, options, [*selection.listed, *selection.discovered])
@@ -135,20 +135,20 @@ def _advise_on_deploy(
     )
 
 
-def _print_additions(
+def _append_tables(
     session: CommandSession, options: InitOptions, search: StackSearch, selection: _Selection, path: Path
-) -> None:
-    """Print the tables that an existing file lacks to stdout, and what to do with them to stderr."""
-    existing = parse_toml(read_text(path), ExistingFile, source=str(path), example=_REFERENCE)
-    included = {pattern for fleet in existing.fleets for pattern in fleet.include}
+) -> int:
+    """Show the tables that an existing file lacks, append them if the user agrees, and return the status."""
+    before = read_text(path)
+    existing = parse_toml(before, ExistingFile, source=str(path), example=_REFERENCE)
     patterns = selection.patterns
-    is_included = "*" in included or included.issuperset(patterns)
+    is_included = all(existing.includes(pattern, options.regions) for pattern in patterns)
     if is_included and all(map(existing.covers, selection.discovered)):
         patterns = ()
     listed = [ref for ref in selection.listed if not existing.covers(ref)]
     if not (patterns or listed):
         session.out.print_error(f"{path} already covers {', '.join(options.stacks)}, and was not changed.")
-        return
+        return FAILED
 
     added = replace(selection, listed=listed, patterns=patterns)
     tables = _build_tables(session, options, search, added, [fleet.name for fleet in existing.fleets])
@@ -157,14 +157,30 @@ def _print_additions(
     for _, table in tables:
         if table.get("source") != SourceKind.CLOUDFORMATION:
             table.update(state)
-    session.out.write_document([f"\n{_format_tables(tables)}\n".encode()], None)
+    addition = _format_tables(tables)
+    session.out.write_document([f"\n{addition}\n".encode()], None)
+    after = _append_text(before, addition, path)
     if options.subscribe:
         session.out.warn("Add the addresses of --subscribe to alert_subscriptions in [defaults].")
-    session.out.print_error(
-        f"{path} already exists and was not changed. Append the lines above to it, and then run: "
-        f"{_format_deploy_command(path)}",
-        "Keep all stacks in this one file. A deploy ends the scans of those that its file omits.",
-    )
+    if not session.confirm(f"Append these lines to {path}?", assume_yes=options.yes):
+        return FAILED
+    replace_text(path, before, after)
+    session.out.print_line(f"Updated {path}. Review it, then run: {_format_deploy_command(path)}")
+    return SUCCESS
+
+
+def _append_text(before: str, addition: str, path: Path) -> str:
+    """Return the file's text with an empty line and the addition, which gets the file's line ends."""
+    newline = "\r\n" if "\r\n" in before else "\n"
+    after = before.removesuffix(newline) + f"\n\n{addition}".replace("\n", newline)
+    try:
+        tomllib.loads(after)
+    except tomllib.TOMLDecodeError as error:
+        raise ConfigurationError(
+            f"{path} was not changed, because no table can follow an array such as `stacks = [...]`. "
+            "Add the settings above to that array."
+        ) from error
+    return after
 
 
 def _get_default_path() -> Path:
@@ -181,16 +197,20 @@ def _select(
     names = [text for text in options.stacks if text not in globs]
     listed = []
     if names:
-        listed = _select_stacks(search, names)
+        listed = search.select(names)
+        _check_coverage(search)
     if names and not globs:
         return options, _Selection(listed, (), ())
 
-    refs = _select_stacks(search, globs)
+    refs, unmatched = _match_stacks(search, globs)
     options = _limit_to_searched(session, options, search, refs)
     if options.regions != tuple(search.sources.regions):
         # cdkd's state can name more regions, whose CloudFormation stacks the fleet will watch too.
         search.sources.regions = options.regions
-        refs = list(dict.fromkeys([*refs, *_select_stacks(search, globs)]))
+        further, unmatched = _match_stacks(search, globs)
+        refs = list(dict.fromkeys([*refs, *further]))
+    for message in unmatched:
+        session.out.warn(f"{message} The fleet will watch the matching stacks that you create later.")
 
     # A fleet selects by name. The CDK names the stack `Prod/Shop` `Prod-Shop`, unless the app sets another.
     patterns = list(dict.fromkeys(StackQuery.parse(text).name.replace("/", "-") for text in globs)) or ["*"]
@@ -199,12 +219,22 @@ def _select(
     return options, _Selection(listed, patterns, list(filter(fleet.selects, refs)))
 
 
-def _select_stacks(search: StackSearch, names: Sequence[str]) -> list[StackRef]:
-    """Return the named stacks of both sources, or all stacks if there is no name."""
-    refs = search.select(names, all_stacks=not names)
+def _match_stacks(search: StackSearch, globs: Sequence[str]) -> tuple[list[StackRef], list[str]]:
+    """Return the matching stacks, or all if there is no pattern, and a message for each empty search."""
+    refs = []
+    unmatched = []
+    for names in [[text] for text in globs] or [[]]:
+        try:
+            refs += search.select(names, all_stacks=not names)
+        except StateNotFound as error:
+            unmatched.append(str(error))
+    _check_coverage(search)
+    return list(dict.fromkeys(refs)), unmatched
+
+
+def _check_coverage(search: StackSearch) -> None:
     if search.coverage.failures:
         raise StateError(" ".join([*search.coverage.failures.values(), "To skip a source, use --source."]))
-    return refs
 
 
 def _limit_to_searched(
@@ -276,7 +306,7 @@ def _build_state_settings(
     session: CommandSession, options: InitOptions, refs: Sequence[StackRef]
 ) -> _Settings:
     """Return the settings that locate the stacks' cdkd state, where they differ from cdkd's defaults."""
-    if not any(ref.source is SourceKind.CDKD for ref in refs):
+    if options.source is not SourceKind.CDKD and not any(ref.source is SourceKind.CDKD for ref in refs):
         return {}
     settings: _Settings = {}
     prefix = options.state_prefix

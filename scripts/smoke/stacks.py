@@ -10,7 +10,6 @@ from itertools import takewhile
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import get_error_message
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.state.cloudformation.api import Item, is_missing_stack
@@ -24,7 +23,7 @@ class StackFailed(DriftwardenError):
     """A stack operation failed. The message has the first failed resource and AWS's reason."""
 
 
-def is_busy(status: str) -> bool:
+def _is_busy(status: str) -> bool:
     """Return whether an operation is running. In REVIEW_IN_PROGRESS, a stack only waits for a change set."""
     return status.endswith("_IN_PROGRESS") and status != "REVIEW_IN_PROGRESS"
 
@@ -63,21 +62,22 @@ class Stack:
         return self._list_events(self.name, after="")
 
     def create(self, parameters: Mapping[str, str], **template: str) -> None:
-        """Create the stack from a `TemplateBody` or a `TemplateURL`."""
+        """Create the stack from a `TemplateBody`."""
         response = self._client.create_stack(**self._build_request(parameters), **template)
         self._follow(response["StackId"], "", "CREATE_COMPLETE")
 
-    def update(self, parameters: Mapping[str, str | None], **template: str) -> bool:
-        """Update the stack, and return whether anything changed. A parameter that is None keeps its value."""
+    def update(self, parameters: Mapping[str, str], **template: str) -> None:
+        """Update the stack from a `TemplateBody`."""
         last = self._read_last_event()
-        try:
-            self._client.update_stack(**self._build_request(parameters), **template)
-        except AWS_ERRORS as error:
-            if "No updates are to be performed" in get_error_message(error):
-                return False
-            raise
+        self._client.update_stack(**self._build_request(parameters), **template)
         self._follow(last["StackId"], last["EventId"], "UPDATE_COMPLETE")
-        return True
+
+    def check_created(self) -> None:
+        """Raise StackFailed if the stack exists, but its creation did not succeed."""
+        stack = self.describe()
+        if stack and stack["StackStatus"] != "CREATE_COMPLETE":
+            cause = self._explain_failure(stack["StackId"], self.list_events())
+            raise StackFailed(f"Stack {self.name} is {stack['StackStatus']}. {cause}")
 
     def create_by_import(self, template: str, resources: Sequence[Item]) -> None:
         """Create the stack from existing resources, each given as a `ResourceToImport`."""
@@ -107,19 +107,21 @@ class Stack:
     def wait_until_idle(self) -> Item | None:
         """Wait for any running operation, and return like `describe`."""
         stack = self.describe()
-        if stack and is_busy(stack["StackStatus"]):
+        if stack and _is_busy(stack["StackStatus"]):
             self.log(f"Waiting for {self.name}, which is {stack['StackStatus']} ...")
-            poll(lambda: not is_busy(self._read_status(stack["StackId"])), _TIMEOUT_SECONDS)
+            poll(lambda: not _is_busy(self._read_status(stack["StackId"])), _TIMEOUT_SECONDS)
         return self.describe()
 
     @property
     def _client(self) -> Any:
         return self.clients.retrying_client("cloudformation")
 
-    def _build_request(self, parameters: Mapping[str, str | None]) -> dict[str, Any]:
+    def _build_request(self, parameters: Mapping[str, str]) -> dict[str, Any]:
         return {
             "StackName": self.name,
-            "Parameters": [_build_parameter(key, value) for key, value in parameters.items()],
+            "Parameters": [
+                {"ParameterKey": key, "ParameterValue": value} for key, value in parameters.items()
+            ],
             "Capabilities": _CAPABILITIES,
             # Lets CloudFormation recognize a retry of this request.
             "ClientRequestToken": f"driftwarden-{uuid.uuid4()}",
@@ -182,12 +184,6 @@ class Stack:
                 if event.get("ValidationStatusReason") and event["Timestamp"] >= events[0]["Timestamp"]:
                     reasons.append(_format_failure(event, "ValidationStatusReason"))
         return " ".join(dict.fromkeys(reasons)) or "AWS gave no reason."
-
-
-def _build_parameter(key: str, value: str | None) -> dict[str, Any]:
-    if value is None:
-        return {"ParameterKey": key, "UsePreviousValue": True}
-    return {"ParameterKey": key, "ParameterValue": value}
 
 
 def _is_stack_event(event: Item) -> bool:

@@ -1,1 +1,0 @@
-"""Lambda function that stops executions before CloudFormation deletes their state machines."""

@@ -1,0 +1,82 @@
+"""Runs the CDK's command-line tool, which `make` installs into `.tools`."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import tempfile
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import IO, Final
+
+import click
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import DriftwardenError
+
+INFRA_DIR: Final = Path(__file__).parent
+
+
+class CdkFailed(DriftwardenError):
+    """A CDK command failed. It has already printed the cause."""
+
+
+@dataclass(frozen=True, slots=True)
+class CdkCli:
+    """The CDK CLI, for the account and default region of `clients`.
+
+    Attributes:
+        profile: The profile that `clients` were created with, if any.
+        log: Receives each line of standard error, instead of the terminal.
+    """
+
+    clients: Clients
+    profile: str | None = None
+    log: Callable[[str], None] | None = None
+
+    def run(
+        self, arguments: Sequence[str], *, folder: Path = INFRA_DIR, stdout: IO[str] | None = None
+    ) -> None:
+        """Run a command, such as `["deploy", "--all"]`, in the folder whose `cdk.json` names the app.
+
+        Raises:
+            CdkFailed: Its exit status is not 0.
+        """
+        command = [str(INFRA_DIR.parent / ".tools" / "cdk"), *arguments]
+        region = self.clients.region
+        environment = {**os.environ, "AWS_REGION": region, "AWS_DEFAULT_REGION": region}
+        if credentials := self.clients.export_mfa_session():
+            # Otherwise each command would ask for another code.
+            environment.pop("AWS_PROFILE", None)
+            environment.pop("AWS_DEFAULT_PROFILE", None)
+            environment |= credentials
+        elif self.profile:
+            command += ["--profile", self.profile]
+
+        stderr = subprocess.PIPE if self.log else None
+        with subprocess.Popen(  # noqa: S603
+            command, cwd=folder, env=environment, stdout=stdout, stderr=stderr, encoding="utf-8"
+        ) as process:
+            try:
+                if self.log and process.stderr:
+                    for line in process.stderr:
+                        self.log(line)
+                process.wait()
+            finally:
+                # After an interruption, the CDK must not go on to create stacks.
+                process.kill()
+        if process.returncode:
+            raise CdkFailed(f"`cdk {arguments[0]}` failed. Its output above has the cause.")
+
+    def capture(self, arguments: Sequence[str]) -> str:
+        """Run a command like `run`, and return its standard output. If it fails, print that instead."""
+        with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
+            try:
+                self.run(arguments, stdout=output)
+            except CdkFailed:
+                output.seek(0)
+                click.echo(output.read(), nl=False)
+                raise
+            output.seek(0)
+            return output.read()

@@ -1,0 +1,246 @@
+"""What `make deploy` asks, and which CDK commands it then runs."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import IO, Any
+
+import boto3
+import pytest
+from click.testing import CliRunner, Result
+from moto import mock_aws
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import ConfigurationError
+from infra import cdk_cli
+from infra.bootstrap import NewBootstrapStack
+from infra.cdk_cli import CdkCli, CdkFailed
+from infra.manage import program
+from tests.support.cli.deployment_lookup import Requests, deny
+from tests.support.cli.runner import use_fake_credentials
+
+ACCOUNT = "210987654321"
+REGION = "eu-west-1"
+QUALIFIER = "@aws-cdk/core:bootstrapQualifier"
+SHOP = f'[[stacks]]\nname = "Shop"\nregion = "{REGION}"\nsource = "cloudformation"\n'
+FLEET = '[[fleets]]\nname = "previews"\n'
+TARGET = {"arn": "arn", "manual_arn": "arn", "interval_minutes": 60}
+
+
+@dataclass
+class Deploy:
+    """Runs the command, and records the CDK commands instead of running them."""
+
+    folder: Path
+    commands: dict[str, Sequence[str]] = field(default_factory=dict)
+
+    def run(self, *arguments: str, answers: str = "", config: str = SHOP) -> Result:
+        path = self.folder / "watched-stacks.toml"
+        path.write_text(config)
+        options = ["deploy", "-c", f"config={path}", f"--output={self.folder}", *arguments]
+        return CliRunner().invoke(program, options, answers, catch_exceptions=False)
+
+    def record(self, arguments: Sequence[str], stdout: IO[str] | None = None, **_: Any) -> None:
+        self.commands[arguments[0]] = arguments
+        if stdout:
+            stdout.write("Number of stacks with differences: 0\n")
+
+
+@pytest.fixture
+def deploy(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Deploy]:
+    use_fake_credentials(monkeypatch, REGION)
+    monkeypatch.setenv("MOTO_ACCOUNT_ID", ACCOUNT)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    deploy = Deploy(tmp_path)
+    monkeypatch.setattr(CdkCli, "run", deploy.record)
+    with mock_aws():
+        create_stack("Driftwarden", Description="Driftwarden: main")
+        yield deploy
+
+
+def create_stack(name: str, **sections: Any) -> None:
+    body = json.dumps({"Resources": {}, **sections})
+    boto3.client("cloudformation").create_stack(StackName=name, TemplateBody=body)
+
+
+def create_toolkit(**parameters: str) -> None:
+    declared = {name: {"Type": "String", "Default": value} for name, value in parameters.items()}
+    create_stack("CDKToolkit", Parameters=declared)
+
+
+def put_version(version: str, qualifier: str = "hnb659fds") -> None:
+    boto3.client("ssm").put_parameter(
+        Name=f"/cdk-bootstrap/{qualifier}/version", Value=version, Type="String"
+    )
+
+
+class TestBootstrap:
+    @pytest.mark.parametrize("answers", ["n\n", "\n", ""])
+    def test_nothing_runs_without_consent(self, deploy: Deploy, answers: str) -> None:
+        result = deploy.run(answers=answers)
+        assert (result.exit_code, deploy.commands) == (1, {})
+        assert f"cdk-hnb659fds-cfn-exec-role-{ACCOUNT}-{REGION}" in result.output
+
+    @pytest.mark.parametrize(("arguments", "answers"), [([], "y\n"), (["--yes"], "")])
+    def test_runs_after_the_review(self, deploy: Deploy, arguments: list[str], answers: str) -> None:
+        assert deploy.run(*arguments, answers=answers).exit_code == 0
+        assert list(deploy.commands) == ["diff", "bootstrap", "deploy"]
+
+    def test_all_roles_get_the_boundary(self, deploy: Deploy) -> None:
+        boundary = f"arn:aws:iam::{ACCOUNT}:policy/company/limit"
+        deploy.run("--yes", config=f'{SHOP}[defaults]\npermissions_boundary = "{boundary}"')
+        expected = {
+            "--custom-permissions-boundary=company/limit",
+            "--apply-permissions-boundary-to-all-roles",
+        }
+        assert expected <= set(deploy.commands["bootstrap"])
+
+    def test_boundary_that_the_cdk_cannot_name_is_refused(self, deploy: Deploy) -> None:
+        boundary = "arn:aws:iam::aws:policy/PowerUserAccess"
+        with pytest.raises(ConfigurationError, match="cannot bootstrap with"):
+            deploy.run("--yes", config=f'{SHOP}[defaults]\npermissions_boundary = "{boundary}"')
+
+    @pytest.mark.parametrize("preview", ["--no-execute", "--execute false", "--method=prepare-change-set"])
+    def test_preview_never_bootstraps(self, deploy: Deploy, preview: str) -> None:
+        with pytest.raises(ConfigurationError, match="a preview does not create one"):
+            deploy.run("--yes", *preview.split())
+        assert deploy.commands == {}
+
+    def test_existing_stack_gives_its_qualifier(self, deploy: Deploy) -> None:
+        create_toolkit(Qualifier="acme")
+        put_version("6", "acme")
+        deploy.run()
+        assert list(deploy.commands) == ["diff", "deploy"]
+        assert f"--context={QUALIFIER}=acme" in deploy.commands["diff"]
+
+    def test_stack_with_another_name_is_found_by_its_parameter(self, deploy: Deploy) -> None:
+        put_version("21")
+        deploy.run()
+        assert list(deploy.commands) == ["diff", "deploy"]
+
+    def test_passed_qualifier_is_used_without_a_lookup(self, deploy: Deploy) -> None:
+        create_toolkit(Qualifier="broken")
+        deploy.run("-c", f"{QUALIFIER}=mine")
+        assert list(deploy.commands) == ["diff", "deploy"]
+        assert f"--context={QUALIFIER}=mine" in deploy.commands["diff"]
+
+    def test_qualifier_in_the_users_settings_skips_it(self, deploy: Deploy) -> None:
+        (Path.home() / ".cdk.json").write_text(json.dumps({"context": {QUALIFIER: "mine"}}))
+        deploy.run("--yes")
+        assert list(deploy.commands) == ["diff", "deploy"]
+
+    @pytest.mark.parametrize("version", ["", "5", "new"])
+    def test_old_stack_is_not_upgraded(self, deploy: Deploy, version: str) -> None:
+        create_toolkit()
+        if version:
+            put_version(version)
+        with pytest.raises(ConfigurationError, match="too old"):
+            deploy.run("--yes")
+        assert deploy.commands == {}
+
+    def test_renamed_bucket_is_explained(self, deploy: Deploy) -> None:
+        create_toolkit(FileAssetsBucketName="acme-assets")
+        with pytest.raises(ConfigurationError, match="has the bucket acme-assets"):
+            deploy.run("--yes")
+
+    def test_unfinished_stack_is_left_alone(self, deploy: Deploy) -> None:
+        boto3.client("cloudformation").create_change_set(
+            StackName="CDKToolkit",
+            ChangeSetName="new",
+            ChangeSetType="CREATE",
+            TemplateBody='{"Resources": {}}',
+        )
+        with pytest.raises(ConfigurationError, match="is REVIEW_IN_PROGRESS"):
+            deploy.run("--yes")
+
+    @pytest.mark.parametrize("denied", ["DescribeStacks", "GetParameter"])
+    def test_denied_read_is_not_taken_for_absence(
+        self, deploy: Deploy, monkeypatch: pytest.MonkeyPatch, denied: str
+    ) -> None:
+        Requests(monkeypatch).fail = lambda operation, *_: operation == denied and deny(operation, "denied")
+        with pytest.raises(ConfigurationError, match=f"Could not read the CDK bootstrap .* call {denied}"):
+            NewBootstrapStack(Clients()).create(CdkCli(Clients()))
+        assert deploy.commands == {}
+
+    def test_stack_that_appears_after_the_question_is_left_alone(self, deploy: Deploy) -> None:
+        planned = NewBootstrapStack(Clients())
+        put_version("30")
+        with pytest.raises(ConfigurationError, match="has just bootstrapped"):
+            planned.create(CdkCli(Clients()))
+        assert deploy.commands == {}
+
+
+class TestRemovedTables:
+    @pytest.fixture(autouse=True)
+    def deployed(self, deploy: Deploy) -> None:
+        put_version("30")
+        location = {"account": ACCOUNT, "region": REGION, "state_bucket": "", "state_prefix": ""}
+        self.publish("scanners-1", "StackScanTarget", name="Shop", source="cloudformation", **location)
+        self.publish("fleets", "FleetScanTarget", name="previews", scanner_arn="arn")
+
+    @pytest.fixture(autouse=True)
+    def keep_stacks(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        """Moto cannot turn off termination protection."""
+        monkeypatch.setattr("infra.manage.delete_stacks", lambda *_: None)
+
+    def publish(self, suffix: str, key: str, **fields: str) -> None:
+        outputs = {key: {"Value": json.dumps(TARGET | fields)}}
+        create_stack(f"Driftwarden-{suffix}", Description="Driftwarden: scanners", Outputs=outputs)
+
+    @pytest.mark.parametrize(
+        ("config", "removed"),
+        [
+            (SHOP, "fleet previews"),
+            (FLEET, "stack Shop"),
+            (FLEET + SHOP.replace(REGION, "us-east-1"), "stack Shop"),
+            (FLEET + SHOP.replace("cloudformation", "cdkd"), "stack Shop"),
+            (f'{FLEET}{SHOP}role_arn = "arn:aws:iam::555555555555:role/reader"', "stack Shop"),
+        ],
+    )
+    def test_are_named_and_need_consent(self, deploy: Deploy, config: str, removed: str) -> None:
+        result = deploy.run(config=config, answers="n\n")
+        assert (result.exit_code, deploy.commands) == (1, {})
+        (line,) = (line for line in result.output.splitlines() if line.startswith("  "))
+        assert removed in line
+
+    @pytest.mark.parametrize(("arguments", "answers"), [([], "y\n"), (["--yes"], ""), (["--no-execute"], "")])
+    def test_are_named_when_it_goes_on(self, deploy: Deploy, arguments: list[str], answers: str) -> None:
+        assert "fleet previews" in deploy.run(*arguments, answers=answers).output
+        assert "deploy" in deploy.commands
+
+    def test_complete_file_needs_no_answer(self, deploy: Deploy) -> None:
+        assert deploy.run(config=SHOP + FLEET).exit_code == 0
+
+    @pytest.mark.parametrize(("answers", "status"), [("y\n", 0), ("n\n", 1)])
+    def test_outputs_of_another_version_need_consent(self, deploy: Deploy, answers: str, status: int) -> None:
+        self.publish("scanners-2", "StackScanTarget")
+        result = deploy.run(config=SHOP + FLEET, answers=answers)
+        assert (result.exit_code, "Could not check" in result.output) == (status, True)
+
+
+@pytest.mark.parametrize(
+    ("setting", "expected"),
+    [("", "diff --profile ann, testing"), ("mfa_serial = device", "diff, key-of-ann")],
+)
+def test_cdk_gets_the_profile_unless_that_needs_another_mfa_code(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, setting: str, expected: str
+) -> None:
+    tool = tmp_path / ".tools" / "cdk"
+    tool.parent.mkdir()
+    tool.write_text('#!/bin/sh\necho "$*, $AWS_ACCESS_KEY_ID" >&2\nexit 1\n')
+    tool.chmod(0o755)
+    profiles = tmp_path / "config"
+    profiles.write_text(
+        f"[profile ann]\naws_access_key_id = key-of-ann\naws_secret_access_key = x\n{setting}"
+    )
+    monkeypatch.setattr(cdk_cli, "INFRA_DIR", tmp_path / "infra")
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(profiles))
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "testing")
+
+    lines: list[str] = []
+    with pytest.raises(CdkFailed):
+        CdkCli(Clients(profile="ann"), "ann", lines.append).run(["diff"])
+    assert lines == [f"{expected}\n"]
