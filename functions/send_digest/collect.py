@@ -159,10 +159,14 @@ class DigestCollector:
                 self._add_failure(key, history, owner)
             elif not history.is_valid_for(locate_history(self._bucket, stack).empty):
                 self.add_unreadable(key, "is corrupt.", owner)
-            elif not history.destroyed_at:
+            else:
                 self._add_history(stack, history, history.owner or owner)
 
     def _add_history(self, stack: StackId, history: FindingHistory, owner: str) -> None:
+        for recipient in self._select_recipients(owner):
+            self.digests[recipient].checked_stacks.add(stack)
+        if history.destroyed_at:
+            return
         # This includes an outage of listed stacks, because each of them has the failed scan.
         self._add_problems(history, stack, owner)
         for finding in history.open_findings:

@@ -4,18 +4,24 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Final
 
-from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.finding_status import Certainty
+from driftwarden.core.formatting.timestamps import format_time, shift_timestamp
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model.edits import AuthorState, Edit
 from driftwarden.findings.model.finding import END_REASONS, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import ResourceNames
 from driftwarden.findings.model.sent import SentAlert
 from driftwarden.findings.tracking.revisions import MAX_DEFERRAL
 from driftwarden.notifications.digest.queue import ChangeAction
+from driftwarden.reports.description import (
+    PARTLY_UNDONE,
+    describe_author,
+)
 from driftwarden.reports.sentence import format_property
 
 UNKNOWN_AUTHOR: Final = "unknown"
@@ -32,7 +38,7 @@ class FindingChange:
     """One revision of a finding.
 
     Attributes:
-        reason: See `QueuedChange`.
+        reason: See `QueuedChange`, as for `rule` and `certainty`.
         identities: The `Writer.key` of each writer, and `UNKNOWN_AUTHOR` if one cannot be named. An AWS
             service (see `Writer.is_service`) is left out, so it is never a new or a known author.
         tools: Those of `identities` that are a tool's role. No other author becomes known.
@@ -58,6 +64,8 @@ class FindingChange:
     seen_at: str
     summary: str = ""
     reason: str = ""
+    rule: str = ""
+    certainty: Certainty = "resource only"
     identities: tuple[str, ...] = ()
     tools: tuple[str, ...] = ()
     overwritten: tuple[str, ...] = ()
@@ -110,6 +118,7 @@ class FindingChanges:
     finding_id: str
     logical_id: str
     resource_type: str
+    names: ResourceNames = field(default_factory=ResourceNames)
     path: str
     items: tuple[FindingChange, ...]
     last_alert: SentAlert
@@ -204,21 +213,17 @@ class ChangeReader:
         for edit in self._unsent:
             if edit.author is None or edit.is_trusted:
                 continue
+            time = format_time(edit.seen_at)
+            author = describe_author(_list_names(edit), _get_certainty(edit))
+            if edit.breaks_rule:  # The reader needs to know why the rule did not apply.
+                author = f"its author is {edit.author.description}"
             if edit.is_undo:
-                subject = f"the undo found at {edit.seen_at}"
-                is_noteworthy = bool(edit.author.identities)
-            elif edit is values[-1]:
-                subject = "this value"
-                is_noteworthy = False
-            else:
-                subject = f"an earlier value, found at {edit.seen_at},"
-                is_noteworthy = True
-
-            if edit.breaks_rule:
-                yield f"The author of {subject} is {edit.author.description}."
-            elif is_noteworthy:
-                names = " or ".join(_list_names(edit)) or UNKNOWN_AUTHOR
-                yield f"The author of {subject} is {names}."
+                if edit.breaks_rule or edit.author.identities:
+                    yield f"The undo was found {time}: {author}."
+            elif edit is not values[-1]:
+                yield f"An earlier value was found {time}: {author}."
+            elif edit.breaks_rule:
+                yield f"The author of this value is {edit.author.description}."
 
     def _collect(self, *items: FindingChange) -> FindingChanges:
         finding = self._finding
@@ -226,6 +231,7 @@ class ChangeReader:
             finding_id=self._history.get_id(finding),
             logical_id=finding.logical_id,
             resource_type=finding.type,
+            names=finding.resource,
             path=sys.intern(finding.path),
             items=items,
             last_alert=self._last_alert,
@@ -240,13 +246,20 @@ class ChangeReader:
         previous = self._revisions.find_edit(edit.revision - 1)
         # The digest takes such an undo without its author, so no later scan would reset the others.
         is_unattributed_undo = edit.is_undo and edit.is_pending and not can_wait
+        reason = ""
+        rule = ""
+        if value := self._revisions.find_value(edit):
+            reason = value.reason
+            rule = value.rule
         return FindingChange(
             revision=edit.revision,
             action=_get_action(edit),
             level=edit.level,
             seen_at=edit.seen_at,
             summary=sys.intern(self._summarize(edit)),
-            reason=sys.intern(self._revisions.find_reason(edit)),
+            reason=sys.intern(reason),
+            rule=sys.intern(rule),
+            certainty=_get_certainty(edit),
             identities=_list_identities(edit),
             tools=_list_tools(edit),
             overwritten=_list_overwritten(edit),
@@ -273,6 +286,8 @@ class ChangeReader:
         if edit.summary:
             return edit.summary
         finding = self._finding
+        if edit.live_hash == finding.live_hash and finding.is_partly_undone:
+            return f"{PARTLY_UNDONE}: {finding.description}"
         if edit.live_hash == finding.live_hash:
             return finding.description
         if edit.live_hash:
@@ -294,6 +309,14 @@ def _get_action(edit: Edit) -> ChangeAction:
     if edit.is_undo:
         return "undone"
     return _SUPPRESSING_ACTIONS.get(edit.end, "ended")
+
+
+def _get_certainty(edit: Edit) -> Certainty:
+    """Return how certain it is that `_list_names` has the author. An earlier writer is among them."""
+    author = edit.author
+    if author and author.who and not author.earlier_writers:
+        return author.who.certainty
+    return "resource only"
 
 
 def _list_names(edit: Edit) -> tuple[str, ...]:

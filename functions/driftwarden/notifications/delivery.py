@@ -208,8 +208,12 @@ def _iter_changes(update: Update, *, is_deleted: bool) -> Iterator[QueuedChange]
                 finding_id=changes.finding_id,
                 logical_id=changes.logical_id,
                 resource_type=changes.resource_type,
+                physical_id=changes.names.physical_id,
+                construct_path=changes.names.construct_path,
                 path=changes.path,
                 authors=list(change.names),
                 summary=change.summary,
                 reason=change.reason,
+                rule=change.rule,
+                certainty=change.certainty,
             )

@@ -295,12 +295,16 @@ def describe_level(level: SeverityLevel, *, is_over: bool) -> str:
     return level.upper()
 
 
+def describe_drift(paths: Sequence[str]) -> str:
+    """Name findings whose values are no longer known: `drift of VisibilityTimeout` or `drift of 4 values`."""
+    if len(paths) > 1:
+        return f"drift of {format_count(len(paths), 'value')}"
+    return f"drift of {format_property(paths[0])}"
+
+
 def describe_end(paths: Sequence[str]) -> str:
     """Return the title of ended findings, such as `drift of VisibilityTimeout has ended`."""
-    subject = format_property(paths[0])
-    if len(paths) > 1:
-        subject = format_count(len(paths), "value")
-    return f"drift of {subject} has ended"
+    return f"{describe_drift(paths)} has ended"
 
 
 def describe_reason(severity: Severity, title: str = "") -> str:

@@ -33,6 +33,7 @@ from driftwarden.secrets import MASK
 
 _NAME: Final = re.compile(r"\w[\w .:/*+=~-]{0,79}")
 _LONG_NAME: Final = re.compile(r"\w[\w .:/*+=~-]*")
+_POLICY_ARN: Final = re.compile(r"arn:[\w-]+:iam::\w+:policy/(?:\S+/)?(?P<name>[\w+=-]{1,64})")
 _VALUE: Final = re.compile(r"[\w .,:/*+=-]{0,40}")
 _UNNAMED_ENTRY: Final = 0
 """A list index, which is printed as "an entry of"."""
@@ -138,14 +139,23 @@ def format_property(path: str) -> str:
     if path in ("", UNMANAGED_PATH):
         return "the resource"
     try:
-        return _format_path(remove_target(parse_path(path)))
+        steps = remove_target(parse_path(path))
     except ValueError:
         return "a property"
+    if policy := _POLICY_ARN.fullmatch(str(steps[-1])):
+        return f"policy {policy['name']}"
+    return _format_path(steps)
 
 
 def remove_details(sentence: str) -> str:
     """Return a sentence without the change that follows a consequence."""
     return sentence.partition(" (")[0]
+
+
+def select_details(sentence: str) -> str:
+    """Return a sentence without the consequence that precedes a change."""
+    details = sentence.partition(" (")[2].partition(")")[0]
+    return details or sentence
 
 
 def find_further_reason(sentence: str, rule: str, reason: str) -> str:

@@ -122,15 +122,20 @@ class StackCommands:
         has_template = not (self.tool or self.ref.is_placeholder)
         return self.can_accept(finding) and finding.kind is not Kind.ADDITION and has_template
 
-    def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
-        """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more."""
+    def iter_alert_steps(self, finding: Finding, *others: str) -> Iterator[NextStep]:
+        """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more.
+
+        The revert also covers the findings with the ids `others`.
+        """
         if advice := self.find_revert_advice(finding):
             yield NextStep(advice)
         elif self.gate:
-            yield NextStep("Request a revert", format_revert_request(self.gate, finding.id))
-            yield GateInputStep(f"Or start the state machine {self.gate}-revert with", _format_input(finding))
+            yield NextStep("Request a revert", format_revert_request(self.gate, finding.id, *others))
+            yield GateInputStep(
+                f"Or start the state machine {self.gate}-revert with", _format_input(finding, *others)
+            )
         else:
-            yield NextStep("Revert with your own permissions", self.format_revert(finding))
+            yield NextStep("Revert with your own permissions", self.format_revert(finding, *others))
         if self.can_accept(finding):
             yield NextStep("Accept", self.format_suppress_command("accept", finding))
         if self.can_ignore(finding):
@@ -236,9 +241,10 @@ class StackCommands:
             self.deployment, *words, *SOURCE_ADVICE[self.ref.source].options, *self.options
         )
 
-    def format_revert(self, finding: Finding) -> str:
-        """Return the command that reverts one finding with the caller's permissions."""
-        return self.format_drift("--revert", "--only", finding.id)
+    def format_revert(self, finding: Finding, *others: str) -> str:
+        """Return the command that reverts a finding, and any `others`, with the caller's permissions."""
+        options = [word for name in (finding.id, *others) for word in ("--only", name)]
+        return self.format_drift("--revert", *options)
 
     def format_suppress_command(self, verb: str, finding: Finding, reason: str = "") -> str:
         """Return an `accept` or `ignore` command. Both show the change and ask first."""
@@ -282,13 +288,13 @@ def _format_name(finding: Finding) -> str:
     return shorten(format_location(finding), _MAX_LOCATION_LENGTH)
 
 
-def _format_input(finding: Finding) -> str:
-    return json.dumps({"findings": [finding.id], "reason": _REVERT_REASON})
+def _format_input(finding: Finding, *others: str) -> str:
+    return json.dumps({"findings": [finding.id, *others], "reason": _REVERT_REASON})
 
 
-def format_revert_request(gate: str, finding_id: str, reason: str = _REVERT_REASON) -> str:
-    """Return the command that asks the approvers of the deployment `gate` to revert a finding."""
-    return format_cli_command(gate, "revert", "request", finding_id, "--reason", reason)
+def format_revert_request(gate: str, *finding_ids: str, reason: str = _REVERT_REASON) -> str:
+    """Return the command that asks the approvers of the deployment `gate` to revert findings."""
+    return format_cli_command(gate, "revert", "request", *finding_ids, "--reason", reason)
 
 
 def list_state_options(ref: StackRef, origin: StateOrigin | None, account: str) -> tuple[str, ...]:

@@ -203,7 +203,7 @@ class TestKnownTool:
     def test_value_without_a_record_is_sent_by_the_next_run(self, shop: Shop) -> None:
         shop.release(66, late=NEVER)
         assert shop.scan() == ""
-        assert "author unknown" in shop.run(50)
+        assert "The author is unknown" in shop.run(50)
 
     def test_alert_does_not_wait_for_a_daily_run(self, shop: Shop) -> None:
         shop.fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60
@@ -273,7 +273,7 @@ def test_reminder_names_the_role_beside_the_session(shop: Shop) -> None:
     shop.account.objects["ignore.toml"] = b"[alerts]\nevery_scan = true\n"
     shop.release(66, "Intruder")
     shop.run()
-    assert "changed by job (role Intruder)" in shop.run()
+    assert "by job (role intruder)" in shop.run().lower()
 
 
 @pytest.mark.parametrize("late", [0, 15])
@@ -307,7 +307,7 @@ def test_digest_names_the_author_that_a_severe_alert_could_not(shop: Shop, late:
     assert len(digests) == bool(late)
     for digest in digests:
         assert digest["subject"].startswith("INFO [digest]")
-        assert "; changed by role Intruder" in digest["text"]
+        assert "by role Intruder, " in digest["text"]
 
 
 def test_explain_tells_an_alert_from_a_line_in_the_digest(shop: Shop) -> None:
@@ -403,7 +403,7 @@ class TestWithRule:
     def test_another_roles_undo_of_the_hidden_value_alerts_once(self, shop: Shop, late: int) -> None:
         shop.scale(2, "Intruder", late)
         text = shop.scan() + shop.run(30)
-        assert text.startswith("MEDIUM [ended] Web us-east-1: undone: DesiredCount (Service)")
+        assert text.startswith("MEDIUM [ended] Web us-east-1: drift of DesiredCount undone (Service)")
         assert "role Intruder" in text
         assert shop.scan(60) == ""
 

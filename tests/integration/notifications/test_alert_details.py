@@ -156,7 +156,7 @@ class TestAuthor:
     def test_known_author_needs_no_second_look(self, fleet: CreationFleet) -> None:
         set_rule(fleet, "Intruder", "0.0.0.0/0", 22)
         (alert,) = [alert for alert in fleet.run() if alert["topic"] == "alerts"]
-        assert "by job (role Intruder) at" in alert["text"]
+        assert "by job (role Intruder), " in alert["text"]
         assert "15 minutes" not in alert["text"]
 
     def test_session_name_comes_with_its_whole_role(self, fleet: CreationFleet) -> None:
@@ -257,4 +257,4 @@ def test_subject_of_an_end_names_the_property(monkeypatch: pytest.MonkeyPatch) -
     stack.scan()
     stack.live["Queue"] = declared
     (alert,) = stack.scan()
-    assert alert["subject"] == "INFO [resolved] Shop us-east-1: resolved: VisibilityTimeout (Queue)"
+    assert alert["subject"] == "INFO [resolved] Shop us-east-1: drift of VisibilityTimeout (Queue)"

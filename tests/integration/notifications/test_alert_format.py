@@ -63,7 +63,7 @@ def test_subject_and_commands_are_about_the_leading_finding(fleet: Shops, stacks
         named = [finding for finding in alert["findings"] if finding["id"] in str(alert["nextSteps"])]
         assert [finding["id"] for finding in named] == [alert["leadingFinding"]]
         assert named[0]["summary"][:20] in alert["subject"]
-        assert f"These commands are for {named[0]['id']}, the finding in the subject." in alert["text"]
+        assert "These commands are only for the first finding: " in alert["text"]
         assert ("They apply only to stack Shop0." in alert["text"]) is (len(stacks) > 1)
 
 
@@ -99,7 +99,7 @@ def test_harness_rejects_an_alert_that_breaks_the_schema() -> None:
     ("module", "function", "part"),
     [
         ("findings", "summarize_finding", "The values of this finding"),
-        ("text_entries", "_format_change", "The details of this finding"),
+        ("text_entries", "describe_change", "The details of this finding"),
         ("commands", "_list_finding_steps", "The commands"),
     ],
 )
@@ -110,7 +110,8 @@ def test_alert_says_which_part_of_a_finding_failed(
     original: Callable[..., Any] = getattr(target, function)
 
     def fail_for_logs(*arguments: Any) -> Any:
-        if any(getattr(argument, "logical_id", "") == "Logs" for argument in arguments):
+        owners = [*arguments, *(getattr(argument, "resource", None) for argument in arguments)]
+        if any(getattr(owner, "logical_id", "") == "Logs" for owner in owners):
             raise PlantedError(SECRET)
         return original(*arguments)
 

@@ -45,7 +45,7 @@ def test_the_guide_shows_a_real_alert(stack: WatchedStack) -> None:
     _, subject, email = scan(stack)
 
     def generalize(text: str) -> str:
-        return re.sub(r"\d{4}-\d\d-\d\dT[\d:]+Z|prefix=\S+", "", text)
+        return re.sub(r"\d{4}-\d\d-\d\d [\d:]+ UTC|prefix=\S+", "", text)
 
     assert generalize(f"Subject: {subject}\n\n{email}\n") in generalize(GUIDE.read_text())
 
@@ -78,12 +78,7 @@ def test_reminder_is_marked_in_all_parts(stack: WatchedStack, monkeypatch: pytes
         True,
         "CRITICAL [drift] Shop us-east-1: still open: port 22 is open to the internet (Group)",
     )
-    assert f"Seen since {alert['findings'][0]['status']['since']}" in email
-
-
-def test_subject_has_the_most_severe_of_several_findings(stack: WatchedStack) -> None:
-    stack.live["Queue"] = 5
-    assert scan(stack)[1].endswith("us-east-1: port 22 is open to the internet (Group), 1 more")
+    assert "(still open)" in email
 
 
 def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStack) -> None:
@@ -91,14 +86,15 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
     medium = "MEDIUM [drift] Shop us-east-1: "
     for edit, event, subject in (
         ({"Queue": 5}, {"only": "Queue"}, f"{medium}VisibilityTimeout changed from 30 to 5 (Queue)"),
-        ({"Queue": 6}, {}, f"{medium}changed again: VisibilityTimeout changed from 30..."),
-        ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: resolved: VisibilityTimeout (Queue)"),
+        ({"Queue": 6}, {}, f"{medium}changed again: VisibilityTimeout changed from 30 to 6 (Queue)"),
+        ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: drift of VisibilityTimeout (Queue)"),
         ({}, {"fault": "GetQueueAttributes"}, "HIGH [incomplete] Shop us-east-1: Queue not compared"),
         ({}, {}, "INFO [ended] Shop us-east-1: the scan is no longer incomplete"),
     ):
         stack.live |= edit
         alert, sent, email = scan(stack, **event)
-        assert sent == f"{subject}; 1 critical open"
+        count = "" if "changed again" in subject else "; 1 critical open"  # That subject has no room for it.
+        assert sent == subject + count
         assert alert.get("severity", "info") == subject.split()[0].lower()
         assert ("Also open: 1 critical." in email, "tcp:22" in email) == (True, False)
     stack.deny_state()
@@ -119,11 +115,11 @@ def test_acceptance_is_announced_with_its_terms(
     expiry = ("--expires", "2099-01-31") if is_known else ()
     stack.accept("Ssh", "--reason", "vendor access", *expiry)
     alert, subject, email = scan(stack)
-    assert subject == "CRITICAL [accepted] Shop us-east-1: accepted: port 22 is open to the internet (Group)"
+    assert subject == "CRITICAL [accepted] Shop us-east-1: port 22 is open to the internet (Group)"
     assert alert["change"] == "accepted"
     until = "until 2099-01-31" if is_known else "with no expiry"
-    assert re.search(rf'Accepted by {CALLER} at \S+, {until}: "vendor access"', email)
-    assert "CRITICAL, not fixed: " in email
+    assert re.search(rf'Accepted by {CALLER}, \S+ \S+ UTC, {until}: "vendor access"', email)
+    assert "CRITICAL, not fixed  " in email
     assert not re.search("resolved|no drift|No action", email)
     assert stack.scan() == []
     assert find_command(email, "status") == ["status", "Shop", "--all"]
@@ -137,7 +133,7 @@ def test_ignore_rule_over_an_open_finding_is_announced_as_such(stack: WatchedSta
     _, alert = stack.scan()
     email = stack.messages[1]["email"]
     assert (alert["kind"], alert["severity"]) == ("accepted", "critical")
-    assert 'Ignored by ignore rule 1 (line 1), with no expiry: "being migrated"' in email
+    assert 'Ignored by rule 1 (line 1): "being migrated"' in email
     assert find_command(email, "--withdraw")[0] == "ignore"
 
 

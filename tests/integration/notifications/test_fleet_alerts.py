@@ -387,7 +387,7 @@ class TestInventory:
 
     def test_first_run_sends_one_message_without_a_revert(self, inventory: Alert, new_fleet: Shops) -> None:
         assert inventory["subject"] == (
-            "CRITICAL [inventory] all: 4 findings in 4 stacks, such as: an untrusted AWS account was added"
+            "CRITICAL [inventory] all: an untrusted AWS account was added; 4 findings in 4 stacks"
         )
         expected = (
             "watches 6 stacks of 1 account",

@@ -331,7 +331,7 @@ class TestMissingAuthor:
         alerts = stacks.scan("Blog", "Wiki")
         assert len(alerts) == 2
         for alert in alerts:
-            assert "author unknown. The edit was made before the first scan." in alert["text"]
+            assert "The author is unknown: the edit was made before the first scan." in alert["text"]
             assert "CloudTrail" not in alert["text"]
 
 

@@ -10,6 +10,7 @@ import pytest
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import ConfigurationError, PublishError
+from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.notifications.digest.queue import ChangeBatch, QueuedChange, queue_changes
 from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY
@@ -76,17 +77,17 @@ def test_has_one_line_for_each_author_and_property(shop: WatchedStack) -> None:
 
     assert digest["subject"] == "HIGH [digest] Driftwarden: the delay is 4 (Queue in Shop)"
     assert digest["text"].splitlines()[:8] == [
-        "Changes since the last digest (UTC):",
-        "HIGH  Queue in Shop: the delay is 4; set once by an unknown author, Mar 01 04:15",
+        "Changes since the last digest:",
+        "HIGH  Queue (AWS::SQS::Queue) in Shop: the delay is 4; author unknown, 2026-03-01 04:15 UTC",
         "  f-1",
         (
-            "MEDIUM  Queue in Shop: the delay is 2; set 2 times and undone once by role Tuner, "
-            "Mar 01 01:15 to 03:15"
+            "MEDIUM  Queue (AWS::SQS::Queue) in Shop: the delay is 2; changed twice and undone once, "
+            "possibly by role Tuner, 2026-03-01 01:15 to 03:15 UTC"
         ),
         "  f-1",
         "",
-        "Ended or accepted (UTC):",
-        "1 short-lived stack deleted: pr-7, Mar 01 05:15",
+        "Ended or accepted:",
+        "1 short-lived stack deleted: pr-7, 2026-03-01 05:15 UTC",
     ]
     assert "the delay is 1" in read_full_digest(shop, digest)
     assert not list_queue(shop)
@@ -102,29 +103,30 @@ def test_deleted_stack_and_its_findings_share_a_line(shop: WatchedStack) -> None
 def test_names_a_permission_set_without_its_suffix(shop: WatchedStack) -> None:
     enqueue(build_change(authors=["ann (role AWSReservedSSO_On_Call_0123456789abcdef)"]))
     (digest,) = run_digest(shop, DAYS[0])
-    assert "set once by ann (role On_Call)," in digest["text"]
+    assert "possibly by ann (role On_Call)," in digest["text"]
 
 
 @pytest.mark.parametrize(
     ("action", "subject", "line"),
     [
-        ("undone", "drift of DelaySeconds undone", "DelaySeconds was restored; undone once by role Tuner"),
-        ("accepted", "drift of DelaySeconds accepted", "DelaySeconds: see https://x.example; accepted once"),
-        ("attributed", "the author of an earlier alert is known", "; changed by role Tuner"),
+        ("undone", "drift of DelaySeconds undone", "; undone, possibly by role Tuner,"),
+        ("accepted", "drift of DelaySeconds accepted", "DelaySeconds: see https://x.example;"),
+        ("attributed", "the author of an earlier alert is known", "; possibly by role Tuner,"),
     ],
 )
 def test_end_or_late_author_does_not_rate_the_subject(
     shop: WatchedStack, action: str, subject: str, line: str
 ) -> None:
+    shop.scan()
     change = build_change(1, action=action, severity="high", summary="see https://x.example")
     enqueue(change)
     (digest,) = run_digest(shop, DAYS[0])
     assert digest["subject"] == f"INFO [digest] Driftwarden: {subject} (Queue in Shop)"
-    assert f"{line}, Mar 01 01:15" in digest["text"]
+    assert f"{line} 2026-03-01 01:15 UTC" in digest["text"]
 
     enqueue(change, build_change(2, severity="low", logical_id="Jobs"))
     (digest,) = run_digest(shop, DAYS[1])
-    assert digest["subject"] == "LOW [digest] Driftwarden: the delay is 2 (Jobs in Shop)"
+    assert digest["subject"] == "INFO [digest] Driftwarden: has ended: the delay is 2 (Jobs in Shop)"
 
 
 @pytest.mark.parametrize(
@@ -159,7 +161,7 @@ def test_findings_share_a_line_only_if_they_share_a_reason(
     enqueue(build_change(1, **first), build_change(2, finding_id="f-2", logical_id="Jobs", **second))
     (digest,) = run_digest(shop, DAYS[0])
     assert len(digest["digest"]) == count
-    assert ("2 SQS::Queue resources in Shop, such as Jobs: " in digest["text"]) == (count == 1)
+    assert ("2 resources in Shop, such as Jobs " in digest["text"]) == (count == 1)
     assert all(name in digest["text"] for name in ("f-1", "f-2"))
 
 
@@ -174,7 +176,7 @@ def test_each_untrusted_account_has_its_own_line(monkeypatch: pytest.MonkeyPatch
     (digest,) = run_digest(fleet.account)
 
     for name, account in accounts.items():
-        assert f"Role-{name} in no_stack: an untrusted AWS account was added ({account});" in digest["text"]
+        assert f"{name}) in no_stack: an untrusted AWS account was added ({account});" in digest["text"]
 
 
 @pytest.mark.parametrize(
@@ -206,15 +208,43 @@ def test_critical_finding_comes_first_once_and_is_then_counted(shop: WatchedStac
 
     assert [digest["subject"] for digest in (first, second, third)] == [
         "CRITICAL [digest] Driftwarden: port 22 is open to the internet (Group in Shop)",
-        "MEDIUM [digest] Driftwarden: the delay is 2 (Queue in Shop); 1 critical open",
+        "INFO [digest] Driftwarden: has ended: the delay is 2 (Queue in Shop); 1 critical open",
         "INFO [digest] Driftwarden: no changes; 1 critical open",
     ]
-    assert [digest.get("severity") for digest in (first, second, third)] == ["critical", "medium", None]
+    assert [digest.get("severity") for digest in (first, second, third)] == ["critical", None, None]
     assert third["digest"] == []
     assert first["text"].index("port 22") < first["text"].index("the delay is 1")
     assert "port 22" not in second["text"]
     assert "Still open: 1 older critical finding." in second["text"]
     assert "port 22" in read_full_digest(shop, second)
+
+
+@pytest.mark.parametrize("action", ["set", "attributed"])
+@pytest.mark.parametrize(
+    ("severity", "timeout", "rating"),
+    [("medium", 60, "MEDIUM"), ("medium", 30, "INFO"), ("high", 60, "INFO"), ("critical", 30, "CRITICAL")],
+)
+def test_subject_rates_only_what_is_open_or_was_critical(
+    shop: WatchedStack, action: str, severity: str, timeout: int, rating: str
+) -> None:
+    shop.live["Queue"] = timeout
+    shop.scan()
+    finding_id = compute_finding_id(shop.id, *shop.locate("Queue"))
+    enqueue(build_change(action=action, severity=severity, finding_id=finding_id))
+    (digest,) = run_digest(shop, DAYS[0])
+    assert digest["subject"].startswith(rating)
+
+
+def test_findings_of_one_edit_share_a_line(shop: WatchedStack) -> None:
+    fields = {"rule": "R", "certainty": "operation"}
+    for number, path in enumerate(("First", "Second")):
+        enqueue(
+            build_change(number, path=path, finding_id=path, summary=f"it is open ({path} was set)", **fields)
+        )
+    (digest,) = run_digest(shop, DAYS[0])
+    _, line, *details = digest["text"].splitlines()[:4]
+    assert ": it is open; probably by role Tuner, " in line
+    assert details == ["    First was set", "    Second was set"]
 
 
 def test_critical_finding_is_news_until_a_digest_has_delivered_it(shop: WatchedStack) -> None:
@@ -326,7 +356,7 @@ def test_owners_without_a_topic_share_one_digest(shop: WatchedStack) -> None:
 
     assert (web["topic"], web["stacks"][0]["names"]) == ("of-web", ["web"])
     assert (shared["topic"], shared["stacks"][0]["names"]) == ("alerts", ["data", "ops"])
-    assert "set 3 times" in chat["content"]["description"]
+    assert "changed 3 times" in chat["content"]["description"]
 
 
 def test_waiting_changes_of_a_removed_owner_go_to_the_shared_topic(shop: WatchedStack) -> None:
@@ -521,7 +551,7 @@ def test_deferred_edits_of_a_scheduled_scan_reach_the_digest(shop: WatchedStack)
     (digest,) = run_digest(shop)
 
     assert alerts == []
-    assert "; set 3 times by an unknown author" in digest["text"]
+    assert "; changed 3 times, author unknown" in digest["text"]
 
 
 @pytest.mark.usefixtures("_digest_below_high")

@@ -33,7 +33,7 @@ def test_alerts_of_a_stack_share_a_thread(scan: SinkHarness) -> None:
         == "MEDIUM [drift] Shop us-east-1: VisibilityTimeout changed from 30 to 60 (Queue)"
     )
     assert "VisibilityTimeout: 30 -> 60".replace(">", "&gt;") in first["content"]["description"]
-    assert "Ended (was medium)" in last["content"]["description"]
+    assert "Was medium" in last["content"]["description"]
 
 
 def test_most_severe_finding_comes_first(scan: SinkHarness) -> None:

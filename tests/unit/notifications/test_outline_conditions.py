@@ -133,13 +133,13 @@ def list_labels(alert: AlertDocument) -> list[str]:
             ["findings"],
         ),
         (NEW, None, "drift", "new", "Queue Policy", ["findings"]),
-        (ENDED, [RESOLVED], "resolved", "resolved", "resolved: Policy (Queue)", ["closed"]),
+        (ENDED, [RESOLVED], "resolved", "resolved", "drift of Policy (Queue)", ["closed"]),
         (
             ENDED,
             [RESOLVED, make_other(CRITICAL)],
             "resolved",
             "resolved",
-            "resolved: Policy (Queue); 1 critical open",
+            "drift of Policy (Queue); 1 critical open",
             ["findings", "closed"],
         ),
         (
@@ -147,7 +147,7 @@ def list_labels(alert: AlertDocument) -> list[str]:
             [ACCEPTED],
             "accepted",
             "accepted",
-            "accepted: it is open (Queue)",
+            "it is open (Queue)",
             ["accepted", "closed"],
         ),
         (NEW, [OPEN, make_other()], "drift", "new", "it is open (Queue)", ["findings"]),
@@ -253,13 +253,13 @@ def test_stack_that_was_not_scanned(fields: dict[str, Any], level: Any, kind: st
         (
             [NEW, replace(PROBLEM, cause=FLEET._replace(level=LOW))],
             "",
-            "2 updates in 1 stack, such as: it is open",
+            "it is open; 2 updates in 1 stack",
         ),
-        ([NEW, make_update(cause=TAG, stack=B)], "inventory", "2 findings in 2 stacks, such as: it is open"),
+        ([NEW, make_update(cause=TAG, stack=B)], "inventory", "it is open; 2 findings in 2 stacks"),
         (
             [PROBLEM, replace(PROBLEM, cause=FLEET._replace(level=LOW))],
             "",
-            "2 updates, such as: a region is denied",
+            "a region is denied; 2 updates",
         ),
         ([ACCEPTANCE], "cause", "Queue Policy accepted in 1 stack of 1 account"),
         ([make_update("transient")], "cause", "has ended: it is open in 1 stack of 1 account"),
@@ -281,7 +281,7 @@ def test_other_updates_are_counted(change: Any, counts: str) -> None:
     other = make_update(change, TAG, id="other")
     alert = build([other, NEW], [OPEN, make_other(LOW)])
     assert alert.headline == f"it is open (Queue){counts}"
-    assert alert.next_steps[0].startswith(f"These commands are for {alert.leading_finding}")
+    assert alert.next_steps[0] == "These commands are only for the first finding: Policy of Queue."
     assert "apply only to" not in alert.next_steps[0]
 
 
@@ -383,7 +383,7 @@ def test_only_a_harmless_tag_of_a_group_is_offered_to_be_ignored_everywhere(
 @pytest.mark.parametrize(("account", "needs_role"), [(A.account, False), ("444455556666", True)])
 def test_commands_for_another_account_need_a_role(account: str, needs_role: bool) -> None:
     alert = build([NEW, replace(NEW, stack=B)], [OPEN], grouping="cause", account=account)
-    assert alert.next_steps[0].endswith("They apply only to stack A.")
+    assert alert.next_steps[0].endswith(" in stack A.")
     assert ("--role-arn" in alert.next_steps[-1]) is needs_role
 
 

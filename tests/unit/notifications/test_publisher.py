@@ -314,7 +314,7 @@ class TestAttribution:
         delivery = deliver(document(drifted), trail("ann"))
         (alert,) = _receive_alerts(destinations)
         assert alert["findings"][0]["status"]["who"]["person"] == "ann"
-        assert "By ann (role Admin) at 2025-01-31T08:00:00Z, with PutBucketVersioning" in format_email(alert)
+        assert "By ann (role Admin), 2025-01-31 08:00 UTC, with PutBucketVersioning" in format_email(alert)
         stored = destinations.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read()
         assert json.loads(stored)["findings"][0]["status"]["who"]["event"] == "PutBucketVersioning"
 
@@ -329,7 +329,8 @@ class TestAttribution:
         deliver(document(drifted), trail("ann", "bob", "mal", earlier="eve"))
         text = " ".join(format_email(_receive_alerts(destinations)[0]).split())
         assert "Possibly by ann (role Admin)" in text
-        assert "Or by bob (role Admin), mal (role Admin). Earlier writer: eve (role Admin)." in text
+        assert " or bob (role Admin) or mal (role Admin), " in text
+        assert "Earlier writer: eve (role Admin)." in text
 
     def test_late_event_updates_finding_without_alert(
         self,

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 
 from driftwarden.core.finding_status import ChangeActor, FindingStatus
-from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.alert.model import (
@@ -22,13 +21,14 @@ from driftwarden.notifications.alert.model import (
     AlertScan,
 )
 from driftwarden.notifications.alert.text import format_body, format_steps
-from driftwarden.notifications.alert.text_entries import format_author, format_entry, format_gap
+from driftwarden.notifications.alert.text_entries import format_gap
 
 HIGH = SeverityLevel.HIGH
 ALICE = ChangeActor(person="alice", tool="console", event="Put", time="T2", certainty="exact", url="")
 STATUS = FindingStatus(state="open", since="T1", first_seen="T0", count=1)
 PLACE = {"stack": "Shop", "region": "eu-west-1", "account": "1"}
-LOCATION = "  Shop, eu-west-1, account 1: Queue (f1)"
+LOCATION = "Stack Shop, eu-west-1, account 1"
+RESOURCE = "Queue (AWS::SQS::Queue)"
 
 
 def make_finding(**fields: Any) -> AlertFinding:
@@ -86,6 +86,10 @@ def format_group(causes: list[AlertCause], **fields: Any) -> list[str]:
     return format_body(make_document(grouping="cause", causes=causes, severities=severities, **fields))
 
 
+def format_findings(*findings: AlertFinding) -> list[str]:
+    return format_body(make_document(findings=list(findings)))
+
+
 def set_author(**fields: Any) -> FindingStatus:
     return replace(STATUS, who=replace(ALICE, **fields))
 
@@ -94,13 +98,15 @@ def set_author(**fields: Any) -> FindingStatus:
     ("fields", "expected"),
     [
         ({}, "Delay: 1 -> 9"),
-        ({"path": ""}, "Deleted from AWS"),
+        ({"expected": "1"}, "Delay: 1 -> 9"),
+        ({"expected": "9"}, 'Delay: "9" -> 9'),
+        ({"update": "raised"}, "Delay: 1 -> 9 (now more severe)"),
         ({"expected": ABSENT}, "Delay: added 9"),
         ({"live": ABSENT}, "Delay: removed 1"),
         ({"expected": ABSENT, "live": ABSENT}, "Delay"),
         ({"expected": "a", "live": "b"}, 'Delay: "a" -> "b"'),
         ({"expected": "a", "live": "b", "shortened": True}, "Delay: a -> b"),
-        ({"path": "Users[bob]", "expected": ABSENT, "live": "bob"}, "Users[bob]: added"),
+        ({"path": "Users.bob", "expected": ABSENT, "live": "bob"}, "Users.bob: added"),
         (
             {"expected": ABSENT, "live": ABSENT, "added": ["x", "z"], "added_more": 2},
             "Delay: added x and 3 more",
@@ -114,89 +120,82 @@ def set_author(**fields: Any) -> FindingStatus:
     ],
 )
 def test_change(fields: dict[str, Any], expected: str) -> None:
-    assert format_entry(make_finding(**fields)).change.replace('": "', '":"') == expected
+    assert format_findings(make_finding(**fields))[2] == f"  {expected}"
 
 
 @pytest.mark.parametrize(("length", "is_cut"), [(45, False), (46, True)])
 def test_long_values_are_shown_from_their_difference(length: int, is_cut: bool) -> None:
     start = "x" * length
-    change = format_entry(make_finding(expected=f"{start}old", live=f"{start}new", shortened=True)).change
+    change = format_findings(make_finding(expected=f"{start}old", live=f"{start}new", shortened=True))[2]
     assert change.endswith("new")
-    assert change.startswith("Delay: ...") is is_cut
+    assert change.startswith("  Delay: ...") is is_cut
 
 
 @pytest.mark.parametrize(
-    ("fields", "rating", "origin"),
+    ("fields", "title", "sentence"),
     [
-        ({}, "HIGH: risky.", "Seen since T1, author unknown."),
-        ({"update": "raised", "status": set_author()}, "HIGH, raised: risky.", "By alice at T2, with Put."),
-        ({"state": FindingState.UNKNOWN}, "HIGH, open since T0. This scan could not check it.", ""),
-        ({"state": FindingState.RESOLVED}, "Ended (was high): undone.", ""),
-        ({"state": FindingState.RESOLVED, "remains_live": True}, "HIGH, not fixed: undone.", ""),
-        ({"update": "transient", "seen_at": "T3"}, "HIGH: risky.", "Seen at T3. It has ended: undone."),
+        ({}, "HIGH  summary", "Found T1. The author is unknown."),
+        ({"state": FindingState.UNKNOWN}, "HIGH  summary", "The last scan could not check it."),
+        ({"state": FindingState.REMOVED, "remains_live": True}, "HIGH, not fixed  summary", "Risky."),
+        ({"update": "transient", "seen_at": "T3"}, "HIGH  summary", "It has ended: undone."),
+        ({"other_accounts": ["2"]}, "HIGH  summary", "Risky. Other accounts: 2."),
         (
-            {"update": "transient", "seen_at": "T3", "other_accounts": ["2"], "status": set_author()},
-            "HIGH: risky. Other accounts: 2.",
-            "Seen at T3, changed by alice. It has ended: undone.",
+            {"status": set_author(certainty="resource only", others=("bob",)), "is_author_late": True},
+            "HIGH  summary",
+            "Possibly by alice or bob, T2, with Put.",
         ),
         (
-            {"state": FindingState.ACCEPTED},
-            "HIGH, not fixed: risky.",
-            'Accepted by a person, with no expiry: "no reason given"',
-        ),
-        (
-            {
-                "state": FindingState.ACCEPTED,
-                "suppression": Suppression(
-                    kind=SuppressionKind.ACCEPTANCE, by="bob", at="T4", expires="T5", reason="wanted"
-                ),
-            },
-            "HIGH, not fixed: risky.",
-            'Accepted by bob at T4, until T5: "wanted"',
+            {"status": set_author(), "is_partly_undone": True},
+            "HIGH  partly undone: summary",
+            "Partly undone by alice, T2, with Put. The rest is from an earlier edit.",
         ),
     ],
 )
-def test_rating_and_origin(fields: dict[str, Any], rating: str, origin: str) -> None:
-    text = format_entry(make_finding(**fields))
-    assert (text.name, text.id, text.rating, text.origin) == ("Queue", "f1", rating, origin)
+def test_rare_state_has_its_own_sentence(fields: dict[str, Any], title: str, sentence: str) -> None:
+    first, *others = format_findings(make_finding(**fields))
+    assert first == title
+    assert sentence in others
 
 
 @pytest.mark.parametrize(
-    ("path", "expected"), [("Delay", "Delay: risky"), ("", "risky")], ids=["property", "resource"]
+    ("fields", "count"),
+    [
+        ({}, 1),
+        ({"update": "changed"}, 1),
+        ({"status": set_author(person="bob")}, 2),
+        ({"stack": "Blog"}, 2),
+        ({"severity": Severity(level=HIGH, rule="OTHER", reason="risky")}, 2),
+        ({"severity": Severity(level=SeverityLevel.LOW, rule="R", reason="stricter")}, 2),
+        ({"state": FindingState.RESOLVED}, 2),
+    ],
 )
-def test_value_that_remains_live_keeps_its_reason(path: str, expected: str) -> None:
-    finding = make_finding(state=FindingState.REMOVED, remains_live=True, path=path)
-    assert format_entry(finding).change == expected
+def test_findings_share_an_entry_only_with_the_same_rule_and_author(
+    fields: dict[str, Any], count: int
+) -> None:
+    other = make_finding(**{"id": "f2", "path": "Size", "status": set_author()} | fields)
+    assert format_findings(make_finding(status=set_author()), other).count(RESOURCE) == count
 
 
 @pytest.mark.parametrize(
     ("fields", "name"),
-    [({"status": None}, "HIGH, new: summary"), ({"state": FindingState.RESOLVED}, "Undone.")],
-)
-def test_entry_without_a_resource_has_no_id(fields: dict[str, Any], name: str) -> None:
-    text = format_entry(make_finding(type="", **fields))
-    assert (text.name, text.id) == (name, "")
-
-
-@pytest.mark.parametrize(
-    ("status", "expected"),
     [
-        (None, ""),
-        (set_author(role="Admin"), "By alice (role Admin) at T2, with Put."),
-        (
-            set_author(certainty="resource only", others=("bob",)),
-            "Possibly by alice at T2, with Put. Or by bob.",
-        ),
+        ({"status": None, "missing": "Lost."}, "HIGH, new: summary. Lost."),
+        ({"state": FindingState.RESOLVED}, "Undone."),
     ],
 )
-def test_author(status: FindingStatus | None, expected: str) -> None:
-    assert format_author(make_finding(status=status)) == expected
+def test_entry_without_a_resource_has_no_id(fields: dict[str, Any], name: str) -> None:
+    assert format_findings(make_finding(type="", **fields)) == [name]
+
+
+def test_entry_is_as_certain_as_its_least_certain_finding() -> None:
+    findings = [make_finding(status=set_author(certainty=value)) for value in ("exact", "operation")]
+    assert "Probably by alice, T2, with Put." in format_findings(*findings)
 
 
 @pytest.mark.parametrize(("level", "drift"), [(None, "drift"), (HIGH, "high drift")])
 def test_gap_says_what_could_be_missed(level: SeverityLevel | None, drift: str) -> None:
     text = format_gap(make_gap(potential_severity=level, construct_path="Shop/Files"))
-    assert (text.name, text.change) == ("Shop/Files", f"Not fully compared, so {drift} could be missed.")
+    assert text == [f"Not fully compared, so {drift} could be missed", "Files (AWS::S3::Bucket)", "  denied"]
 
 
 @pytest.mark.parametrize(
@@ -217,26 +216,9 @@ def test_rule_changes(omitted: dict[str, int], rest: list[str]) -> None:
     assert format_body(document) == ["Rule file uri: changed.", "", "HIGH  text", *rest]
 
 
-def test_single_finding_has_one_line_for_each_part() -> None:
-    assert format_body(make_document(findings=[make_finding()], stack="Shop", region="eu-west-1")) == [
-        "Queue",
-        "AWS::SQS::Queue",
-        "Delay: 1 -> 9",
-        "HIGH: risky.",
-        "Seen since T1, author unknown.",
-        "Stack Shop, eu-west-1, account unknown",
-    ]
-
-
-def test_several_entries_are_indented_under_their_names() -> None:
-    document = make_document(findings=[make_finding(status=set_author())], notices=[make_notice()])
-    details = ["  Delay: 1 -> 9", "  HIGH: risky. By alice at T2, with Put."]
-    assert format_body(document) == ["Queue (f1)", *details, "HIGH: text"]
-
-
 @pytest.mark.parametrize(("update", "more"), [("new", 2), ("reminder", 4)])
 def test_news_get_more_room_than_reminders(update: str, more: int) -> None:
-    findings = [make_finding(id=f"f{number}", update=update) for number in range(7)]
+    findings = [make_finding(logical_id=f"Queue{number}", update=update) for number in range(7)]
     assert format_body(make_document(findings=findings))[-1] == f"... and {more} more in the report."
 
 
@@ -265,7 +247,7 @@ def test_problem_does_not_repeat_the_scan(
     if has_gap:
         document.not_compared.append(make_gap())
     lines = format_body(document)
-    assert (f"HIGH: {message}" in lines) is is_shown
+    assert (f"HIGH  {message}" in lines) is is_shown
     assert any("Error: broken" in line for line in lines) is has_error
     assert not any("Gap" in line for line in lines)
 
@@ -273,25 +255,24 @@ def test_problem_does_not_repeat_the_scan(
 @pytest.mark.parametrize(
     ("fields", "expected"),
     [
-        ({}, "HIGH: Topic in 1 stack of 1 account: risky."),
-        ({"stack_count": 0}, "HIGH: Topic: risky."),
-        ({"variant_count": 2}, "HIGH: Topic in 1 stack of 1 account: risky."),
-        ({"stack_count": 2}, "HIGH: Topic in 2 stacks of 1 account: risky."),
+        ({}, "HIGH  summary"),
+        ({"stack_count": 0}, "HIGH: Topic."),
+        ({"stack_count": 2}, "HIGH: Topic in 2 stacks of 1 account."),
         (
             {"stack_count": 2, "variant_count": 2},
-            "HIGH: Topic in 2 stacks of 1 account, with 2 different values: risky.",
+            "HIGH: Topic in 2 stacks of 1 account, with 2 different values.",
         ),
         (
             {"stack_count": 2, "variant_count": 2, "kind": "ended", "is_over": True},
-            "Was high: Topic in 2 stacks of 1 account: undone.",
+            "Was high: Topic in 2 stacks of 1 account.",
         ),
         (
             {"stack_count": 0, "other_accounts": ["2"], "other_account_count": 1},
-            "HIGH: Topic: risky. Other accounts: 2.",
+            "HIGH: Topic. Other accounts: 2.",
         ),
         (
             {"stack_count": 0, "other_accounts": ["2"], "other_account_count": 3},
-            "HIGH: Topic: risky. Other accounts: 2 and 2 more.",
+            "HIGH: Topic. Other accounts: 2 and 2 more.",
         ),
     ],
 )
@@ -299,42 +280,20 @@ def test_heading_of_a_cause(fields: dict[str, Any], expected: str) -> None:
     assert format_group([make_cause(**fields)], findings=[make_finding()])[0] == expected
 
 
-@pytest.mark.parametrize(
-    ("fields", "expected"),
-    [
-        ({}, [LOCATION, "    Delay: 1 -> 9"]),
-        ({"state": FindingState.ACCEPTED}, [LOCATION, "    Delay: 1 -> 9, undone"]),
-        ({"state": FindingState.RESOLVED, "status": set_author(), "seen_at": "T3"}, [LOCATION]),
-        ({"state": FindingState.RESOLVED, "update": "transient"}, [LOCATION]),
-        (
-            {"state": FindingState.RESOLVED, "update": "transient", "seen_at": "T3", "status": set_author()},
-            [f"{LOCATION}, changed by alice", "    Seen at T3. It has ended: undone."],
-        ),
-        ({"update": "reminder", "notes": ["Note."]}, [LOCATION, "    Note."]),
-        (
-            {"update": "reminder", "status": replace(STATUS, earlier_writers=("role Admin",))},
-            [f"{LOCATION}; earlier writer: role Admin"],
-        ),
-        ({"update": "reminder", "type": ""}, ["  Shop, eu-west-1, account 1"]),
-        ({"update": "reminder", "managed_by": "SAM"}, [f"{LOCATION}, managed by SAM"]),
-        (
-            {"update": "reminder", "status": set_author(role="Admin")},
-            [f"{LOCATION}, changed by alice (role Admin)"],
-        ),
-        (
-            {"update": "reminder", "status": set_author(role="Admin", others=("bob",))},
-            [f"{LOCATION}, changed by alice (role Admin) or bob"],
-        ),
-    ],
-)
-def test_example_of_a_cause(fields: dict[str, Any], expected: list[str]) -> None:
-    assert format_group([make_cause()], findings=[make_finding(**fields)])[1:] == expected
+def test_example_of_a_cause_has_the_layout_of_a_single_stack() -> None:
+    finding = make_finding(managed_by="SAM")
+    lines = format_group([make_cause(stack_count=2)], findings=[finding])
+    assert lines[1:-1] == [*format_findings(finding), f"{LOCATION}, managed by SAM"]
 
 
-def test_examples_do_not_repeat_a_value_or_a_note() -> None:
-    findings = [make_finding(stack=name, notes=["Note."]) for name in ("Shop", "Shop", "Blog")]
-    lines = format_group([make_cause(stack_count=2, update_count=3)], findings=findings)
-    assert lines[1:] == [LOCATION, "    Delay: 1 -> 9", "    Note.", LOCATION.replace("Shop", "Blog")]
+def test_example_with_the_same_value_says_only_what_differs() -> None:
+    findings = [
+        make_finding(notes=["Note."]),
+        make_finding(stack="Blog", notes=["Note."], status=set_author()),
+    ]
+    lines = format_group([make_cause(stack_count=2, update_count=2)], findings=findings)
+    also = f"Also {RESOURCE}. Stack Blog, eu-west-1, account 1. Id: f1"
+    assert lines[-3:] == [LOCATION, also, "  By alice, T2, with Put."]
 
 
 @pytest.mark.parametrize(("count", "rest"), [(2, []), (3, ["  ... and 1 more."])])

@@ -116,7 +116,7 @@ def _format_suppression(subject: Subject, verb: str, finding: Finding, reason: s
 
 
 def _format_request(gate: str, finding: Finding, reason: str) -> str:
-    return _add_options(format_revert_request(gate, finding.id, reason), "profile")
+    return _add_options(format_revert_request(gate, finding.id, reason=reason), "profile")
 
 
 def _format_keep(commands: StackCommands, finding: Finding, template: str) -> str:

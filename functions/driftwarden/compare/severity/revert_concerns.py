@@ -6,11 +6,14 @@ are rated by the access that they change. Other values are checked one by one.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from typing import Final
 
+from driftwarden.compare.rules.elements import get_property, has_elements
 from driftwarden.compare.severity.access_changes import classify_access_change
-from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, Concern, build_concern
+from driftwarden.compare.severity.concerns import ACCESS_RULE, UNKNOWN_EFFECT, Concern, build_concern
 from driftwarden.compare.severity.leaf_changes import split_change, split_document
 from driftwarden.compare.severity.leaf_concerns import find_leaf_concern
 from driftwarden.compare.severity.policies import extract_statements, is_allow
@@ -18,8 +21,39 @@ from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.severity.preparation import fill_default, prepare_change
 from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import ABSENT, Properties, SeverityLevel
+from driftwarden.core.policy_copies import remove_target
 from driftwarden.resources.spec.siblings import list_or_empty
+
+_CUSTOMER_POLICY: Final = re.compile(r"arn:[\w-]+:iam::\d+:policy/")
+_PROTECTION_RULE: Final = re.compile(r"[DEL]-|G-(?:CONTROL|LOG|PROTECT)|ADD-PUBLIC")
+"""Ids of the rules about backups, encryption, logging and other protections."""
+
+
+def is_plain_weakening(finding: Finding) -> bool:
+    """Return whether an edit opened access or removed a protection, and cannot also be containment.
+
+    For example, turning off versioning is such an edit. Disabling a key or replacing a role is not.
+    """
+    severity = finding.severity
+    is_stricter = (severity.built_in_level or severity.level) is SeverityLevel.LOW
+    if is_stricter or severity.is_leaked_key or finding.is_masked or not finding.path:
+        return False
+    if not (ACCESS_RULE.match(severity.rule) or _PROTECTION_RULE.match(severity.rule)):
+        return False
+    path = remove_target(finding.path)
+    # A finding does not show whether a customer managed policy, or a group that a user joined, denies access.
+    if _CUSTOMER_POLICY.match(str(finding.live)):
+        return False
+    if finding.kind is Kind.ADDITION and not extract_statements(finding.live):
+        return severity.rule == "ADD-PUBLIC"
+    edit = Difference(path=path, kind=finding.kind, expected=finding.expected, live=finding.live)
+    if has_elements(get_property(finding.resource_type, path[:-1])):
+        before = [value for value in [edit.expected] if value is not ABSENT]
+        after = [value for value in [edit.live] if value is not ABSENT]
+        edit = replace(edit, parent=Difference(path=path[:-1], expected=before, live=after))
+    return not any(iter_concerns(edit, finding.resource_type, {}))
 
 
 def iter_concerns(edit: Difference, resource_type: str, live: Properties) -> Iterator[Concern]:

@@ -34,6 +34,9 @@ from driftwarden.findings.model.parts import (
     TrackedEvidence,
     ValueDetails,
 )
+from driftwarden.reports.description import (
+    ResourceName,
+)
 from driftwarden.reports.display import format_suppression
 from driftwarden.reports.records import Record, StoredSuppression
 from driftwarden.reports.sentence import summarize_path
@@ -144,12 +147,12 @@ class Revisions:
         """Return the edit of a revision, unless it is too old."""
         return next((edit for edit in self.edits if edit.revision == revision), None)
 
-    def find_reason(self, edit: Edit) -> str:
-        """Return the severity's reason for the value that an edit set or ended, or "" if it is not kept."""
+    def find_value(self, edit: Edit) -> ConfirmedValue | None:
+        """Return the value that an edit set or ended, unless it is no longer kept."""
         revision = edit.revision
         if not edit.live_hash:
             revision -= 1
-        return next((value.reason for value in self.values if value.revision == revision), "")
+        return next((value for value in self.values if value.revision == revision), None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -232,6 +235,16 @@ class TrackedFinding:
         return self.state in OPEN_STATES
 
     @property
+    def is_partly_undone(self) -> bool:
+        """Whether it is an open policy whose last edit only removed some of the added access."""
+        return self.is_open and self.value.grants is not None and bool(self.value.grants.narrowed_from)
+
+    @property
+    def resource_name(self) -> ResourceName:
+        names = self.resource
+        return ResourceName(self.logical_id, self.type, names.physical_id, names.construct_path)
+
+    @property
     def last_ended_at(self) -> str:
         """When it last closed, even if it is open again; "" if it never did."""
         if self.is_open:
@@ -253,6 +266,11 @@ class TrackedFinding:
     def fingerprint(self) -> str:
         """Identifies the finding with its live value, as in `Notice.fingerprint`."""
         return f"{self.key} {self.live_hash}"
+
+    def is_like(self, other: "TrackedFinding") -> bool:
+        """Return whether two findings of a stack have the same resource, severity and severity rule."""
+        fields = attrgetter("logical_id", "level", "assessment.rule")
+        return bool(fields(self) == fields(other))
 
     def has_same_acceptance(self, other: "TrackedFinding") -> bool:
         """Return whether one acceptance hides one value in both findings, whatever their logical ids."""

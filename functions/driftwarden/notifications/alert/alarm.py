@@ -16,7 +16,10 @@ from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.alert.render import render_alert
-from driftwarden.notifications.alert.text import format_body, format_location, format_steps
+from driftwarden.notifications.alert.text import format_body, format_steps
+from driftwarden.notifications.alert.text_entries import (
+    format_location,
+)
 
 _MAX_SUMMARY_BYTES: Final = 1_200
 _MAX_STEPS_BYTES: Final = 2_800

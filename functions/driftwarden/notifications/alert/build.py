@@ -102,7 +102,8 @@ def _build_document(
     leading_id = ""
     if outline.leading_update:
         leading_id = entries.describe(outline.leading_update).id
-    return AlertDocument(
+
+    document = AlertDocument(
         schema_version=5,
         kind=kind,
         severity=get_severity(outline),
@@ -124,11 +125,12 @@ def _build_document(
         scan=_describe_scan(outline, limit),
         introduction=list_introduction(outline, context.name),
         notes=list_notes(outline, kind),
-        **build_step_fields(outline, kind, context),
+        next_steps=[],
         **vars(entries.build_lists(limit)),
         **_build_location(outline),
         **_build_links(outline, context),
     )
+    return document.model_copy(update=build_step_fields(outline, document, context))
 
 
 def _build_subject(outline: Outline, headline: Headline, context: SenderContext) -> str:

@@ -1,10 +1,14 @@
-"""The next steps of an alert. Every command that takes a finding is for the leading one, in the subject."""
+"""The next steps of an alert. Its commands are for the leading finding, which is in the subject.
+
+Only the revert can cover more: the other findings that the alert shows of the same edit.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from typing import Any, Final
 
+from driftwarden.compare.severity.revert_concerns import is_plain_weakening
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command, format_stack_command
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.installation import advise_change
@@ -13,13 +17,18 @@ from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.notifications.alert.findings import report_missing
-from driftwarden.notifications.alert.model import AlertKind, AlertRevertRequest
+from driftwarden.notifications.alert.model import AlertDocument, AlertFinding, AlertKind, AlertRevertRequest
 from driftwarden.notifications.alert.notes import is_rule_file_invalid
 from driftwarden.notifications.alert.outline import Outline, StackScan
+from driftwarden.notifications.alert.text_entries import (
+    MAX_SHOWN_FINDINGS,
+    list_blocks,
+)
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.context import SenderContext
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import GateInputStep, NextStep
+from driftwarden.reports.sentence import format_property
 from driftwarden.reports.stack_commands import StackCommands
 
 _MAX_STEP_LENGTH: Final = 1_200
@@ -28,13 +37,13 @@ _TRUST_ADVICE: Final = "If the other account is your vendor's, add it to `truste
 """Not a command, because the account may be an intruder's."""
 
 
-def build_step_fields(outline: Outline, kind: AlertKind, context: SenderContext) -> dict[str, Any]:
+def build_step_fields(outline: Outline, document: AlertDocument, context: SenderContext) -> dict[str, Any]:
     """Return `next_steps`, and `revert_request` if they offer one.
 
     The steps are the commands, each with a short label, and then the account in which to run them.
     """
     try:
-        steps = _list_steps(outline, kind, context)
+        steps = _list_steps(outline, document, context)
     except Exception as error:
         return {"next_steps": [report_missing("The commands", error)]}
     # A truncated command could act on more than its finding.
@@ -53,14 +62,14 @@ def get_rule_file_source(uri: str) -> SourceKind:
     return SourceKind.CLOUDFORMATION
 
 
-def _list_steps(outline: Outline, kind: AlertKind, context: SenderContext) -> list[NextStep]:
+def _list_steps(outline: Outline, document: AlertDocument, context: SenderContext) -> list[NextStep]:
     if outline.rule_file:
         return _list_rule_file_steps(outline, context.deployment)
-    steps = _list_leading_steps(outline, context.deployment)
+    steps = _list_leading_steps(outline, document, context.deployment)
     if outline.single_stack_scan is None:
         steps += _list_overview_steps(outline, context.deployment)
     elif outline.leading_update is None or outline.leading_update.cause.kind != "drift":
-        steps = _list_stack_steps(outline.single_stack_scan, kind, outline.updates) + steps
+        steps = _list_stack_steps(outline.single_stack_scan, document.kind, outline.updates) + steps
     if any(
         update.cause.rule == FOREIGN_ACCOUNT_RULE and not update.cause.is_over for update in outline.updates
     ):
@@ -68,7 +77,7 @@ def _list_steps(outline: Outline, kind: AlertKind, context: SenderContext) -> li
     return steps + _list_account_steps(outline, steps, context)
 
 
-def _list_leading_steps(outline: Outline, deployment: str) -> list[NextStep]:
+def _list_leading_steps(outline: Outline, document: AlertDocument, deployment: str) -> list[NextStep]:
     """List the commands for the leading finding. A transient value is already gone, so it has none."""
     update = outline.leading_update
     if update is None or update.stack is None or update.change == "transient":
@@ -84,14 +93,13 @@ def _list_leading_steps(outline: Outline, deployment: str) -> list[NextStep]:
     if report is None or is_inventory or finding.state is FindingState.UNKNOWN:
         steps = _list_review_steps(stack, finding_id, deployment)
     else:
-        steps = _list_finding_steps(stack, finding, StackCommands.from_scan_report(report.stored.document))
+        commands = StackCommands.from_scan_report(report.stored.document)
+        others = _select_reverted(document, report.stored.document, commands)[1:]
+        steps = _list_finding_steps(stack, finding, commands, others)
         if len(outline.updates) > 1:
-            scope = f"These commands are for {finding_id}, the finding in the subject"
-            if len(outline.stacks) > 1:
-                scope += f". They apply only to stack {stack.name}"
-            steps.insert(0, NextStep(scope))
-    history = outline.loader.load_history(stack)
-    if history and any(item.is_author_late for item in history.findings):
+            steps.insert(0, NextStep(_describe_scope(outline, finding, 1 + len(others))))
+
+    if any(map(_awaits_author, document.findings)):
         steps.append(NextStep(_LOOK_AGAIN_ADVICE, format_stack_command(deployment, "scan", stack)))
     is_tag = finding.is_open and finding.level is SeverityLevel.LOW and finding.path.startswith("Tags.")
     if is_tag and outline.is_grouped and not finding.assessment.rule_roles:
@@ -101,10 +109,50 @@ def _list_leading_steps(outline: Outline, deployment: str) -> list[NextStep]:
     return steps
 
 
-def _list_finding_steps(stack: StackId, finding: TrackedFinding, commands: StackCommands) -> list[NextStep]:
+def _select_reverted(document: AlertDocument, report: ScanReport, commands: StackCommands) -> list[str]:
+    """Return the shown ids of the leading edit that one revert may cover, starting with the leading one.
+
+    An id lifts the gate's guard against undoing containment, so any other edit gets none.
+    """
+    entry = list_blocks(document)[0].entry
+    if entry is None:
+        return []
+    reported = {finding.id: finding for finding in report.findings if not finding.suppression}
+    ids = []
+    for shown in entry.findings[:MAX_SHOWN_FINDINGS]:
+        finding = reported.get(shown.id)
+        if finding and not commands.find_revert_advice(finding) and is_plain_weakening(finding):
+            ids.append(finding.id)
+    if document.leading_finding not in ids:
+        return []
+    return ids
+
+
+def _describe_scope(outline: Outline, finding: TrackedFinding, reverted_count: int) -> str:
+    """Say which of the alert's findings the commands are for."""
+    name = f"{format_property(finding.path)} of {finding.resource_name.name}"
+    if len(outline.stacks) > 1:
+        name += f" in stack {outline.stacks[0].name}"
+    if reverted_count == 1:
+        return f"These commands are only for the first finding: {name}"
+    text = f"The revert covers {reverted_count} findings of the first edit"
+    remaining = 1 + len(outline.leading_siblings) - reverted_count
+    if remaining > 0:
+        text += f", and leaves {remaining:,} more like them open"
+    return f"{text}. The other commands are only for {name}"
+
+
+def _awaits_author(finding: AlertFinding) -> bool:
+    is_named = finding.status is not None and finding.status.who is not None
+    return finding.update is not None and finding.is_author_late and not is_named
+
+
+def _list_finding_steps(
+    stack: StackId, finding: TrackedFinding, commands: StackCommands, others: Sequence[str]
+) -> list[NextStep]:
     """List the ways to answer an open finding, or to withdraw the answer to a suppressed one."""
     if finding.is_open:
-        return list(commands.iter_alert_steps(finding.to_finding(stack)))
+        return list(commands.iter_alert_steps(finding.to_finding(stack), *others))
     verb = "ignore"
     if finding.state is FindingState.ACCEPTED:
         verb = "accept"

@@ -28,6 +28,9 @@ from driftwarden.notifications.alert.model import (
     EntryUpdate,
 )
 from driftwarden.notifications.alert.outline import Outline, StackScan
+from driftwarden.notifications.alert.text_entries import (
+    MAX_SHOWN_FINDINGS,
+)
 from driftwarden.notifications.causes import Update
 from driftwarden.reports.document import Notice
 
@@ -80,11 +83,13 @@ class EntryBuilder:
         return lists
 
     def _rank_updates(self) -> list[Update]:
-        """Give each cause one entry before any has its second."""
+        """Give each cause one entry before any has its second. The rest of the leading edit follows."""
         positions = {}
         for group in self._outline.causes:
             for position, update in enumerate(group):
                 positions[update] = position
+        for update in self._outline.leading_siblings[:MAX_SHOWN_FINDINGS]:
+            positions[update] = min(positions[update], 1)
         return sorted(positions, key=lambda update: positions[update])
 
     def _add_update(self, lists: EntryLists, update: Update) -> None:

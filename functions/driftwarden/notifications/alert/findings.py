@@ -63,6 +63,7 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
         construct_path=finding.resource.construct_path,
         physical_id=finding.resource.physical_id,
         other_accounts=list(finding.value.other_accounts),
+        is_partly_undone=finding.is_partly_undone,
         revertible=finding.assessment.revertible,
         suppression=_shorten_record(finding.suppression),
         reason=finding.end_reason,

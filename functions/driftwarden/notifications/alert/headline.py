@@ -20,13 +20,17 @@ from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingState
-from driftwarden.notifications.alert.classification import get_severity
+from driftwarden.notifications.alert.classification import get_kind, get_severity
 from driftwarden.notifications.alert.entries import EntryBuilder, get_entry_update
 from driftwarden.notifications.alert.message import Headline
-from driftwarden.notifications.alert.model import AlertFinding
+from driftwarden.notifications.alert.model import AlertFinding, AlertKind
 from driftwarden.notifications.alert.notes import format_extent, is_rule_file_invalid
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.causes import Cause, Update
+from driftwarden.reports.description import (
+    PARTLY_UNDONE,
+    describe_drift,
+)
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.sentence import format_name, format_property, remove_details
 
@@ -96,7 +100,10 @@ def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
     counts = _count_words(outline)
     if outline.leading_update:
         return _describe_leading(
-            entries.describe(outline.leading_update), _get_word(outline, outline.leading_update), counts
+            entries.describe(outline.leading_update),
+            _get_word(outline, outline.leading_update),
+            counts,
+            get_kind(outline),
         )
     return _describe_without_leading(outline, entries, counts)
 
@@ -115,7 +122,9 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
         finding = entries.describe(first)
         word = _get_word(outline, first)
         if finding.path not in ("", UNMANAGED_PATH):
-            text = f"{word}: {format_property(finding.path)}"
+            text = describe_drift([finding.path])
+            if get_kind(outline) not in ("ended", "resolved") or word == "undone":
+                text += f" {word}"
             return Headline(text, _format_name(finding), _count_others(word, counts))
         if counts.total() == 1 and finding.names_resource:
             return Headline(f"{_format_name(finding)} {word}")
@@ -136,9 +145,11 @@ def _describe_unscanned_stack(report: ScanReport, severity: SeverityLevel | None
     return Headline("the scan failed", cause, counts)
 
 
-def _describe_leading(finding: AlertFinding, word: str, counts: Counter[str]) -> Headline:
+def _describe_leading(finding: AlertFinding, word: str, counts: Counter[str], kind: AlertKind) -> Headline:
     text = remove_details(finding.summary)
-    if word != _WORDS["new"]:
+    if finding.is_partly_undone:
+        text = f"{PARTLY_UNDONE}: {text}"
+    elif word not in (_WORDS["new"], kind):
         text = f"{word}: {text}"
     rest = _count_others(word, counts)
     if not finding.names_resource:
@@ -158,10 +169,18 @@ def _count_others(word: str, counts: Counter[str]) -> str:
 
 
 def _count_words(outline: Outline) -> Counter[str]:
-    counts = Counter(dict.fromkeys(_COUNT_ORDER, 0))
+    """Count the updates. A resource's findings count as one if they have the same sentence."""
+    news: dict[object, str] = {}
     for update in outline.updates:
-        if update.cause.kind not in ("failed", "incomplete"):
-            counts[_get_word(outline, update)] += 1
+        if update.cause.kind in ("failed", "incomplete"):
+            continue
+        word = _get_word(outline, update)
+        key: object = update
+        if finding := outline.loader.load_finding(update):
+            key = (word, finding.logical_id, remove_details(finding.description))
+        news[key] = word
+    counts = Counter(dict.fromkeys(_COUNT_ORDER, 0))
+    counts.update(news.values())
     if outline.single_stack_scan:
         counts["not compared"] = len(outline.single_stack_scan.incomplete_resources)
     return Counter({word: count for word, count in counts.items() if count})
@@ -187,7 +206,7 @@ def _count_worse_findings(scan: StackScan, severity: SeverityLevel | None) -> st
 
 
 def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
-    """Return the sentence that all updates share, or else their count with the first one as an example."""
+    """Return the sentence that all updates share, or else that of the first with a count of all."""
     stacks = outline.stacks
     if outline.grouping == "deleted":
         names = ", ".join(format_name(stack.name, "a stack") for stack in stacks[:_MAX_STACK_NAMES])
@@ -205,7 +224,7 @@ def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
     total = format_count(len(outline.updates), noun)
     if stacks:
         total += f" in {format_count(len(stacks), 'stack')}"
-    return Headline(f"{total}, such as: {sentences[0]}")
+    return Headline(sentences[0], counts=f"; {total}")
 
 
 def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBuilder) -> list[str]:
@@ -216,6 +235,8 @@ def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBui
     if outline.leading_update is None or first.cause.kind == "accepted":
         return [_name_cause(first.cause)]
     sentences = [remove_details(entries.describe(u).summary) for u in group[:_MAX_COMPARED_SENTENCES]]
+    if entries.describe(first).is_partly_undone:
+        return [f"{PARTLY_UNDONE}: {sentence}" for sentence in sentences]
     if first.change == "transient":
         return [f"has ended: {sentence}" for sentence in sentences]
     return sentences

@@ -16,7 +16,6 @@ MAX_BYTES: Final = 200_000
 """Leaves a margin below the SNS limit of 262,144 bytes. Both include the message attributes."""
 MAX_SUBJECT_LENGTH: Final = 100
 _MIN_NAME_LENGTH: Final = 32
-_MIN_TEXT_LENGTH: Final = 16
 _NESTED_STACK_NAME: Final = re.compile(r"([A-Za-z0-9]+)NestedStack\1NestedStackResource[0-9A-F]{8}")
 
 
@@ -48,7 +47,7 @@ class Headline(NamedTuple):
 
     Attributes:
         detail: A resource or a cause. It follows `text` in parentheses, if there is room.
-        counts: What else the alert is about. `text` is cut before it.
+        counts: What else the alert is about. It is the first part to be left out.
     """
 
     text: str
@@ -56,15 +55,18 @@ class Headline(NamedTuple):
     counts: str = ""
 
     def format(self, limit: int = 255) -> str:
-        """Join the parts within `limit` characters. A text that is too long is cut after a word."""
-        room = max(limit - len(self.counts), _MIN_TEXT_LENGTH)
-        detailed = f"{self.text} ({self.detail})"
-        if self.detail and len(detailed) <= room:
-            return detailed + self.counts
-        if len(self.text) <= room:
-            return self.text + self.counts
-        words = self.text[: room - 2].rsplit(" ", 1)[0]
-        return f"{words[: room - 3]}...{self.counts}"
+        """Join the parts that fit in `limit` characters. A text that is too long alone is cut."""
+        detailed = self.text
+        if self.detail:
+            detailed += f" ({self.detail})"
+        for text in (detailed + self.counts, detailed, self.text + self.counts, self.text):
+            if len(text) <= limit:
+                return text
+        start = self.text[: max(limit - 3, 0)]
+        words = start.rpartition(" ")[0]
+        if len(words) > len(start) / 2:  # Otherwise the long word is the news.
+            start = words
+        return f"{start}..."
 
 
 def format_subject(level: str, kind: str, name: str, summary: Headline | str, location: str = "") -> str:

@@ -5,7 +5,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 
 from pydantic import BeforeValidator, Field
 
-from driftwarden.core.finding_status import ChangeActor, FindingStatus
+from driftwarden.core.finding_status import Certainty, FindingStatus
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten_middle
@@ -49,7 +49,7 @@ DigestAction: TypeAlias = Literal[
     "set", "undone", "ended", "accepted", "ignored", "stackDeleted", "attributed", "open"
 ]
 DigestSection: TypeAlias = Literal["critical", "changes", "authors", "ends", "open"]
-"""In the order of a digest, whose subject names its first line. `critical` is new since the last digest."""
+"""In the order of a digest. `critical` is new since the last digest."""
 
 
 class AlertEntry(JsonModel):
@@ -102,6 +102,7 @@ class AlertFinding(AlertEntry):
     )
     statements_more: int = Field(default=0, description="The number of other statements that changed.")
     other_accounts: list[_Name] = Field(default=[], description="Accounts that only the live value names.")
+    is_partly_undone: bool = Field(default=False, description="The last edit only removed some access.")
     revertible: bool = True
     recovery: _Message = Field(default="", description="How to recover a deleted resource.")
     suppression: StoredSuppression | None = None
@@ -114,13 +115,6 @@ class AlertFinding(AlertEntry):
     def names_resource(self) -> bool:
         """False for a failed or incomplete scan, and if the finding's history could not be read."""
         return bool(self.type)
-
-    @property
-    def author(self) -> ChangeActor | None:
-        """Who most likely made the change, if that is known."""
-        if self.status is None:
-            return None
-        return self.status.who
 
 
 class AlertNotice(AlertEntry):
@@ -169,10 +163,15 @@ class AlertDigestLine(JsonModel):
 
     section: DigestSection
     severity: SeverityLevel
+    is_open: bool = Field(default=False, description="One of its findings may still have this severity.")
     author: _Message = ""
+    certainty: Certainty | None = Field(default=None, description="The lowest, if the author is known.")
+    rule: _Name = Field(default="", description="The id of the severity rule, if it is still known.")
     type: _Text = ""
     path: _Text = ""
     logical_id: _Text = ""
+    physical_id: _Text = ""
+    construct_path: _Text = ""
     summary: _Text = ""
     counts: dict[DigestAction, int]
     first_at: str = Field(description="When a scan saw the first of them.")
@@ -225,7 +224,7 @@ class AlertReport(JsonModel):
 
 
 class AlertRevertRequest(JsonModel):
-    """The input with which the `revert` state machine requests a revert of the leading finding."""
+    """The input with which the `revert` state machine requests a revert of the leading edit."""
 
     findings: list[str]
     reason: str

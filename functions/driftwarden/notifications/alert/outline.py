@@ -130,6 +130,21 @@ class Outline:
         return None
 
     @cached_property
+    def leading_siblings(self) -> list[Update]:
+        """The other updates with the resource, the severity rule and the change of the leading one."""
+        leading = self.leading_update
+        if leading is None or (first := self.loader.load_finding(leading)) is None:
+            return []
+        siblings = []
+        for update in self.updates:
+            if update is leading or (update.stack, update.change) != (leading.stack, leading.change):
+                continue
+            finding = self.loader.load_finding(update)
+            if finding and finding.state is first.state and finding.is_like(first):
+                siblings.append(update)
+        return siblings
+
+    @cached_property
     def single_stack_scan(self) -> StackScan | None:
         """The stack of a message without a grouping, if its history and report can be loaded."""
         if self.is_grouped or not self.stacks:

@@ -1,7 +1,7 @@
 """Renders an `AlertDocument` as plain text that fits on a phone.
 
-The text lists only what the alert is about: at most 15 lines for one finding, and three lines per finding for
-several. The JSON body and the report have the rest.
+The text lists only what the alert is about, with one block for each edit. The JSON body and the report have
+the rest.
 """
 
 from __future__ import annotations
@@ -9,19 +9,20 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
-from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.notifications.alert.model import AlertDocument, AlertFinding, AlertNotice
 from driftwarden.notifications.alert.text_causes import format_causes
 from driftwarden.notifications.alert.text_digest import format_digest
 from driftwarden.notifications.alert.text_entries import (
-    LINE_LENGTH,
-    EntryText,
-    format_entry,
+    Block,
+    format_block,
     format_error,
     format_gap,
+    format_location,
+    join_blocks,
+    list_blocks,
 )
 
-_MAX_NEW_FINDINGS: Final = 5
+_MAX_NEW_EDITS: Final = 5
 _MAX_PER_GROUP: Final = 3
 _NEWS: Final = ("new", "expired", "changed", "raised")
 
@@ -54,12 +55,6 @@ def format_steps(document: AlertDocument) -> list[str]:
     return lines
 
 
-def format_location(document: AlertDocument) -> str:
-    """Return the line that names the stack, region and account of an alert about one stack."""
-    stack = shorten_middle(document.stack, LINE_LENGTH)
-    return f"Stack {stack}, {document.region}, account {document.account or 'unknown'}"
-
-
 def _format_rule_changes(document: AlertDocument) -> list[str]:
     lines = [f"Rule file {document.ignore_file}: {document.headline}.", ""]
     lines += (f"{notice.severity.upper()}  {notice.message}" for notice in document.notices)
@@ -69,18 +64,22 @@ def _format_rule_changes(document: AlertDocument) -> list[str]:
 
 
 def _format_stack(document: AlertDocument) -> list[str]:
-    entries = [entry for entry in document.list_updated_entries() if not _is_shown_by_scan(document, entry)]
+    blocks = [block for block in list_blocks(document) if not _is_shown_by_scan(document, block.first)]
+    shown = _select_blocks(document, blocks)
     gaps = [gap for gap in document.not_compared if gap.update]
-    texts = [*map(format_entry, _select_entries(document, entries)), *map(format_gap, gaps[:_MAX_PER_GROUP])]
-    more = len(entries) + len(gaps) + sum(document.omitted.values()) - len(texts)
+    texts = [format_block(block, document) for block in shown]
+    texts += map(format_gap, gaps[:_MAX_PER_GROUP])
     if document.scan and document.scan.error:
         texts.insert(0, format_error(document.scan.error))
-    lines = _format_texts(texts)
+
+    footer = []
+    more = sum(len(block.updates) for block in blocks) - sum(len(block.updates) for block in shown)
+    more += len(gaps[_MAX_PER_GROUP:]) + sum(document.omitted.values())
     if more:
-        lines.append(f"... and {more:,} more in the report.")
+        footer.append(f"... and {more:,} more in the report.")
     if document.stack:
-        lines.append(format_location(document))
-    return lines
+        footer.append(format_location(document))
+    return join_blocks([*texts, footer])
 
 
 def _is_shown_by_scan(document: AlertDocument, entry: AlertFinding | AlertNotice) -> bool:
@@ -94,36 +93,18 @@ def _is_shown_by_scan(document: AlertDocument, entry: AlertFinding | AlertNotice
     return False
 
 
-def _select_entries(
-    document: AlertDocument, entries: list[AlertFinding | AlertNotice]
-) -> list[AlertFinding | AlertNotice]:
-    """Return the first entries of each type of update. All types in `_NEWS` share one limit."""
+def _select_blocks(document: AlertDocument, blocks: list[Block]) -> list[Block]:
+    """Return the first blocks of each type of update. All types in `_NEWS` share one limit."""
     selected = []
     counts: Counter[object] = Counter()
-    for entry in entries:
+    for block in blocks:
+        entry = block.first
         group: object = (entry.update, entry in document.accepted)
         limit = _MAX_PER_GROUP
         if entry.update in _NEWS:
             group = _NEWS
-            limit = _MAX_NEW_FINDINGS
+            limit = _MAX_NEW_EDITS
         counts[group] += 1
         if counts[group] <= limit:
-            selected.append(entry)
+            selected.append(block)
     return selected
-
-
-def _format_texts(texts: list[EntryText]) -> list[str]:
-    """Give a single entry one line for each part. Several entries are indented under their names."""
-    if len(texts) == 1:
-        (text,) = texts
-        parts = (text.name, text.resource, text.change, text.rating, text.origin, text.notes)
-        return [part for part in parts if part]
-    lines = []
-    for text in texts:
-        if text.id:
-            lines.append(f"{text.name} ({text.id})")
-        else:
-            lines.append(text.name)
-        details = (text.change, f"{text.rating} {text.origin}".strip(), text.notes)
-        lines += (f"  {detail}" for detail in details if detail)
-    return lines

@@ -4,17 +4,25 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import Final, TypeAlias
+from typing import Final
 
-from driftwarden.core.construct_paths import shorten_path
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model.finding import OPEN_STATES, SUPPRESSED_STATES
-from driftwarden.notifications.alert.model import AlertCause, AlertDocument, AlertFinding, AlertNotice
+from driftwarden.notifications.alert.model import AlertCause, AlertDocument
 from driftwarden.notifications.alert.notes import format_extent
-from driftwarden.notifications.alert.text_entries import format_entry, format_writers
+from driftwarden.notifications.alert.text_entries import (
+    Block,
+    format_block,
+    format_location,
+    format_message,
+    join_blocks,
+    list_blocks,
+)
+from driftwarden.reports.description import (
+    describe_level,
+)
 from driftwarden.reports.display import format_levels
 
 _MAX_CAUSES: Final = 5
@@ -22,115 +30,105 @@ _MAX_CAUSES: Final = 5
 _EXAMPLES_BY_CAUSE_COUNT: Final = {1: 5, 2: 3, 3: 2}
 """The number of examples for each cause, by the number of causes shown. More causes get one each."""
 _NAME_LENGTH: Final = 80
-_TEXT_LENGTH: Final = 240
-_MESSAGE_LENGTH: Final = 900
-"""The message of a problem or notice ends with the remedy, so it is cut later."""
-
-_Entry: TypeAlias = AlertFinding | AlertNotice
 
 
 def format_causes(document: AlertDocument) -> list[str]:
     """List the lines about the most important causes, and one that counts the others."""
     required = sum(map(_must_show, document.causes))
-    shown = document.causes[: max(_MAX_CAUSES, required)]
-    entries = group_by(document.list_updated_entries(), lambda entry: entry.cause)
+    causes = document.causes[: max(_MAX_CAUSES, required)]
+    blocks = list_blocks(document)
     rest = Counter(document.severities)
-    lines = []
-    for index, cause in enumerate(shown):
-        examples = _list_distinct(entries[index])[: _EXAMPLES_BY_CAUSE_COUNT.get(len(shown), 1)]
-        lines.append(_format_heading(cause, examples[0]))
-        lines += _format_examples(examples)
+    shown: list[Block] = []
+    texts = []
+    for index, cause in enumerate(causes):
+        own = [block for block in blocks if any(update.cause == index for update in block.updates)]
+        examples = _list_distinct(own)[: _EXAMPLES_BY_CAUSE_COUNT.get(len(causes), 1)]
+        # One edit can have several causes, because each property has its own.
+        new = [block for block in examples if block not in shown]
+        shown += new
+        lines = _format_examples(new, document)
         lines += _format_rest(cause, examples, is_only_cause=len(document.causes) == 1)
+        is_single_edit = cause.stack_count == len(own) == 1 and own[0].entry is not None
+        if not is_single_edit:
+            lines.insert(0, _format_heading(cause))
+        texts.append(lines)
         rest[cause.severity] -= cause.update_count
     if rest.total():
-        lines.append(f"... and {format_levels(rest.elements())} with other causes.")
-    return lines
+        texts.append([f"... and {format_levels(rest.elements())} with other causes."])
+    return join_blocks(texts)
 
 
 def _must_show(cause: AlertCause) -> bool:
     return cause.kind == "destroyed" or (cause.severity is SeverityLevel.CRITICAL and not cause.is_over)
 
 
-def _list_distinct(entries: list[_Entry]) -> list[_Entry]:
-    """Keep one entry for each stack and value."""
-    if not entries[0].stack:
-        return entries
-    groups = group_by(entries, lambda entry: (entry.account, entry.region, entry.stack, entry.variant))
+def _list_distinct(blocks: list[Block]) -> list[Block]:
+    """Keep one block for each stack and value."""
+    if not blocks[0].first.stack:
+        return blocks
+    groups = group_by(blocks, lambda block: (format_location(block.first), _identify_value(block)))
     return [same[0] for same in groups.values()]
 
 
-def _format_heading(cause: AlertCause, first: _Entry) -> str:
-    """Format `HIGH: SQS::Queue Policy in 8 stacks of 2 accounts, with 2 different values: reason`."""
-    text = f"{cause.severity.upper()}: {cause.topic}"
-    if cause.is_over:
-        text = f"Was {cause.severity}: {cause.topic}"
+def _identify_value(block: Block) -> tuple[int, ...]:
+    return tuple(update.variant for update in block.updates)
+
+
+def _format_heading(cause: AlertCause) -> str:
+    """Format `HIGH: SQS::Queue Policy in 8 stacks of 2 accounts, with 2 different values.`."""
+    text = f"{describe_level(cause.severity, is_over=cause.is_over)}: {cause.topic}"
     if cause.stack_count:
         text += f" in {format_extent(cause.stack_count, cause.account_count)}"
     if cause.kind in ("drift", "accepted") and cause.variant_count > 1 and cause.stack_count > 1:
         text += f", with {cause.variant_count:,} different values"
-    if reason := _get_reason(cause, first):
-        text += f": {shorten_middle(reason, _TEXT_LENGTH)}"
     if cause.other_accounts:
         text += f". Other accounts: {_join_first(cause.other_accounts, cause.other_account_count)}"
     return f"{text}."
 
 
-def _get_reason(cause: AlertCause, entry: _Entry) -> str:
-    if isinstance(entry, AlertNotice):
-        return ""
-    if cause.kind == "ended" and entry.update != "transient":
-        return entry.reason
-    return entry.severity.reason
-
-
-def _format_examples(examples: Sequence[_Entry]) -> list[str]:
-    """List a line for each example, and its details and notes unless the previous one had the same."""
+def _format_examples(examples: Sequence[Block], document: AlertDocument) -> list[str]:
+    """Show each example as an alert about its stack would, but briefly if it repeats the one before it."""
     lines = []
-    previous_variant = None
-    previous_notes = ""
-    for entry in examples:
-        details = _format_details(entry)
-        if not entry.stack:
-            lines.append(f"  {details}")
-            continue
-        lines.append(f"  {_format_location(entry)}")
-        if details and entry.variant != previous_variant:
-            lines.append(f"    {details}")
-        notes = format_entry(entry).notes
-        if notes and notes != previous_notes:
-            lines.append(f"    {notes}")
-        previous_variant = entry.variant
-        previous_notes = notes
+    previous = None
+    for block in examples:
+        is_repeated = previous is not None and _identify_value(previous) == _identify_value(block)
+        if block.entry is None:
+            lines += _format_problem(block, is_repeated=is_repeated)
+        elif is_repeated and previous and previous.entry:
+            lines.append(
+                f"Also {block.entry.resource}. {_format_place(block)}. Id: {block.entry.findings[0].id}"
+            )
+            lines += [f"  {text}" for text in block.entry.sentences if text not in previous.entry.sentences]
+        else:
+            if lines:
+                lines.append("")
+            lines += [*format_block(block, document), _format_place(block)]
+        if not is_repeated:
+            previous = block
     return lines
 
 
-def _format_location(entry: _Entry) -> str:
-    text = f"{shorten_middle(entry.stack, _NAME_LENGTH)}, {entry.region}, account {entry.account}"
-    if isinstance(entry, AlertFinding) and entry.names_resource:
-        name = shorten_path(entry.construct_path) or entry.logical_id
-        text += f": {shorten_middle(name, _NAME_LENGTH)} ({entry.id})"
-        if entry.state in OPEN_STATES or entry.update == "transient":
-            text += format_writers(entry)
-    if entry.managed_by:
-        text += f", managed by {entry.managed_by}"
+def _format_problem(block: Block, *, is_repeated: bool) -> list[str]:
+    message = format_message(block.first)
+    if not block.first.stack:
+        return [f"  {message}"]
+    lines = [f"  {_format_place(block)}"]
+    if message and not is_repeated:
+        lines.append(f"    {message}")
+    return lines
+
+
+def _format_place(block: Block) -> str:
+    text = format_location(block.first)
+    if block.first.managed_by:
+        text += f", managed by {block.first.managed_by}"
     return text
 
 
-def _format_details(entry: _Entry) -> str:
-    if isinstance(entry, AlertNotice):
-        return shorten_middle(entry.message, _MESSAGE_LENGTH)
-    if entry.update == "transient" and entry.seen_at:
-        return f"Seen at {entry.seen_at}. It has ended: {entry.reason}."
-    if entry.state in SUPPRESSED_STATES:
-        return f"{format_entry(entry).change}, {shorten_middle(entry.reason, _TEXT_LENGTH)}"
-    if entry.state in OPEN_STATES and entry.update != "reminder":
-        return format_entry(entry).change
-    return ""
-
-
-def _format_rest(cause: AlertCause, examples: Sequence[_Entry], *, is_only_cause: bool) -> list[str]:
+def _format_rest(cause: AlertCause, examples: Sequence[Block], *, is_only_cause: bool) -> list[str]:
     """Count what has no example. A stack that was deleted or had a critical change is also named."""
-    shown = {(entry.account, entry.region, entry.stack) for entry in examples if entry.stack}
+    entries = [block.first for block in examples]
+    shown = {(entry.account, entry.region, entry.stack) for entry in entries if entry.stack}
     count = cause.stack_count - len(shown)
     more = format_count(count, "more stack")
     unshown = Counter(cause.stacks) - Counter(name for _, _, name in shown)

@@ -3,14 +3,24 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Final, NamedTuple, get_args
 
-from driftwarden.core.formatting.names import format_count
-from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.finding_status import CERTAINTIES
+from driftwarden.core.formatting.names import format_count, truncate_list
+from driftwarden.core.formatting.timestamps import format_period, format_time
 from driftwarden.core.formatting.truncate import shorten_middle
+from driftwarden.core.grouping import group_by
 from driftwarden.core.roles import IDENTITY_CENTER_PREFIX
-from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument, DigestAction, DigestSection
+from driftwarden.reports.description import (
+    ResourceName,
+    describe_author,
+    describe_drift,
+    describe_level,
+    summarize_edit,
+)
+from driftwarden.reports.sentence import format_property, select_details
 
 
 class Section(NamedTuple):
@@ -28,6 +38,9 @@ SECTIONS: Final[dict[DigestSection, Section]] = {
     "open": Section("Still open", 15),
 }
 _MAX_NAMES: Final = 2
+_MAX_DETAILS: Final = 5
+_TIMES: Final = {1: "once", 2: "twice"}
+_VERBS: Final = {"set": "changed", "attributed": "changed"}
 _MAX_PROBLEMS: Final = 5
 _MAX_PATH_LENGTH: Final = 100
 _MAX_SUMMARY_LENGTH: Final = 200
@@ -40,13 +53,13 @@ def format_digest(document: AlertDocument) -> list[str]:
     more = sum(document.omitted.values())
     for name, section in SECTIONS.items():
         lines = [line for line in document.digest if line.section == name]
-        if lines:
-            texts += ["", f"{section.title} (UTC):"]
-        for line in lines[: section.max_lines]:
-            texts.append(_format_line(line))
-            if line.finding_ids:
-                texts.append(f"  {_join_first(line.finding_ids, line.finding_count)}")
-        more += len(lines[section.max_lines :])
+        edits = list(group_by(lines, _identify_edit).values())
+        if edits:
+            texts += ["", f"{section.title}:"]
+        for edit in edits[: section.max_lines]:
+            texts += _format_edit(edit)
+        more += len(edits[section.max_lines :])
+
     if document.problems:
         texts += ["", "Open problems:"]
     texts += (f"{item.severity.upper()}  {item.message}" for item in document.problems[:_MAX_PROBLEMS])
@@ -58,47 +71,69 @@ def format_digest(document: AlertDocument) -> list[str]:
     return texts[1:]
 
 
-def _format_line(line: AlertDigestLine) -> str:
-    """Format `LOW  Queue in Shop: tag Cost was added; set 2 times by role Tagger, Jan 31 08:15 to 17:40`."""
-    stacks = _join_first(line.stacks, line.stack_count)
-    if "stackDeleted" in line.counts:
-        count = format_count(line.stack_count, "short-lived stack")
-        return f"{count} deleted: {stacks}, {_format_times(line)}"
-    place = f"{line.logical_id} in {stacks}"
-    if line.finding_count > 1:
-        kind = f"{line.type.removeprefix('AWS::')} resources".strip()
-        place = f"{line.finding_count:,} {kind} in {stacks}, such as {line.logical_id}"
-    level = line.severity.upper()
+def _identify_edit(line: AlertDigestLine) -> tuple[object, ...]:
+    """Lines about one finding each are one edit if they share their resource, rule, author and actions."""
+    if line.finding_count != 1 or not line.rule:
+        return (id(line),)
+    end = ""
     if line.section == "ends":
-        level = f"Was {line.severity}"
-    return f"{level}  {place}: {_format_summary(line)}; {_format_events(line)}"
+        end = line.summary
+    rating = (line.rule, line.severity, line.is_open)
+    return tuple(line.stacks), line.logical_id, rating, line.author, frozenset(line.counts.items()), end
 
 
-def _format_summary(line: AlertDigestLine) -> str:
-    """The summary of an end says only why it ended, so the property is added. An author's can be an undo."""
-    summary = shorten_middle(line.summary, _MAX_SUMMARY_LENGTH)
-    if line.section not in ("authors", "ends") or line.path == UNMANAGED_PATH or line.path in summary:
-        return summary
-    path = shorten_middle(line.path, _MAX_PATH_LENGTH)
-    if "undone" in line.counts:
-        return f"{path} was restored"
-    return f"{path}: {summary}"
+def _format_edit(lines: Sequence[AlertDigestLine]) -> list[str]:
+    """Format `LOW  Queue (AWS::SQS::Queue jobs) in Shop: tag Cost was added; by role Tagger, TIME`."""
+    first = lines[0]
+    stacks = _join_first(first.stacks, first.stack_count)
+    period = format_period(min(line.first_at for line in lines), max(line.last_at for line in lines))
+    if "stackDeleted" in first.counts:
+        return [f"{format_count(first.stack_count, 'short-lived stack')} deleted: {stacks}, {period}"]
+
+    resource = ResourceName(first.logical_id, first.type, first.physical_id, first.construct_path)
+    place = f"{resource} in {stacks}"
+    if first.finding_count > 1:
+        place = f"{first.finding_count:,} resources in {stacks}, such as {resource}"
+    rating = describe_level(first.severity, is_over=not first.is_open)
+    texts = [f"{rating}  {place}: {_format_summary(lines)}; {_format_events(lines, period)}"]
+    if len(lines) > 1:
+        details = list(map(_format_detail, lines))
+        texts += [f"    {text}" for text in truncate_list(details, _MAX_DETAILS)]
+    if ids := [finding_id for line in lines for finding_id in line.finding_ids]:
+        texts.append(f"  {_join_first(ids, sum(line.finding_count for line in lines))}")
+    return texts
 
 
-def _format_events(line: AlertDigestLine) -> str:
+def _format_summary(lines: Sequence[AlertDigestLine]) -> str:
+    first = lines[0]
+    summary = shorten_middle(first.summary, _MAX_SUMMARY_LENGTH)
+    if first.section == "ends":  # The summary of an end says only why it ended.
+        return f"{describe_drift([line.path for line in lines])}: {summary}"
+    if len(lines) > 1:
+        return summarize_edit([line.summary for line in lines])
+    if first.section == "authors" and not first.is_open:  # It can be the author of an undo.
+        return f"{describe_drift([first.path])}: {summary}"
+    return summary
+
+
+def _format_detail(line: AlertDigestLine) -> str:
+    """Return what the title of several lines does not say of this one."""
+    if line.section != "ends" and format_property(line.path) in line.summary:
+        return shorten_middle(select_details(line.summary), _MAX_SUMMARY_LENGTH)
+    return shorten_middle(line.path, _MAX_PATH_LENGTH)
+
+
+def _format_events(lines: Sequence[AlertDigestLine], period: str) -> str:
+    first = lines[0]
     author = ""
-    if line.author:
-        author = " by " + _PERMISSION_SET_ROLE.sub(r"\1", line.author)
-    if "open" in line.counts:
-        text = f"open since {parse_timestamp(line.first_at):%b %d}"
-        if author:
-            text += f", set{author}"
-        return text
-    if "attributed" in line.counts:
-        return f"changed{author}, {_format_times(line)}"
-    if line.path == UNMANAGED_PATH and "set" in line.counts:
-        return f"{author.strip()}, {_format_times(line)}"
-    return f"{_format_counts(line)}{author}, {_format_times(line)}"
+    if certainties := [line.certainty for line in lines if line.certainty and line.author]:
+        names = _PERMISSION_SET_ROLE.sub(r"\1", first.author)
+        author = describe_author([names], max(certainties, key=CERTAINTIES.index))
+    elif first.author:
+        author = describe_author([], "resource only")
+    if "open" in first.counts:
+        period = f"open since {format_time(min(line.first_at for line in lines))}"
+    return ", ".join(filter(None, (_format_counts(first), author, period)))
 
 
 def _join_first(names: list[str], total: int) -> str:
@@ -110,22 +145,14 @@ def _join_first(names: list[str], total: int) -> str:
 
 
 def _format_counts(line: AlertDigestLine) -> str:
+    """Format `changed 3 times and undone once`. A single change of each finding needs no count."""
+    if sum(line.counts.values()) == line.finding_count and len(line.counts) == 1:
+        if "undone" in line.counts:  # The author who follows made the undo, not the edit.
+            return "undone"
+        return ""
     parts = []
     for action in get_args(DigestAction):
-        count = line.counts.get(action)
-        if count == 1:
-            parts.append(f"{action} once")
-        elif count:
-            parts.append(f"{action} {count:,} times")
+        if count := line.counts.get(action):
+            times = _TIMES.get(count, f"{count:,} times")
+            parts.append(f"{_VERBS.get(action, action)} {times}")
     return " and ".join(parts)
-
-
-def _format_times(line: AlertDigestLine) -> str:
-    first = parse_timestamp(line.first_at)
-    last = parse_timestamp(line.last_at)
-    start = f"{first:%b %d %H:%M}"
-    if first.date() != last.date():
-        return f"{start} to {last:%b %d %H:%M}"
-    if (first.hour, first.minute) != (last.hour, last.minute):
-        return f"{start} to {last:%H:%M}"
-    return start

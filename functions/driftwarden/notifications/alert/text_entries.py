@@ -1,251 +1,194 @@
-"""Puts one entry of an alert into words.
-
-A finding has a `name` (`Shop/Queue`), a `change` (`DelaySeconds: 1 -> 9`), a `rating` (its severity and the
-reason) and an `origin` (who made or accepted the change). A transient value was gone before it was sent.
-"""
+"""Lays out each entry of an alert as a block of lines. `reports/description.py` has the words for edits."""
 
 from __future__ import annotations
 
-import re
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from driftwarden.core.finding_status import format_earlier_writers
-from driftwarden.core.findings import Suppression, SuppressionKind
-from driftwarden.core.formatting.names import format_count, join_names, truncate_list
-from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.formatting.truncate import find_excerpt_start, format_json, shorten_middle
+from driftwarden.core.formatting.names import format_count, join_names
+from driftwarden.core.formatting.truncate import shorten_middle
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT
 from driftwarden.findings.model.finding import OPEN_STATES, SUPPRESSED_STATES, FindingState
 from driftwarden.notifications.alert.findings import report_missing
-from driftwarden.notifications.alert.model import AlertError, AlertFinding, AlertGap, AlertNotice
+from driftwarden.notifications.alert.model import (
+    AlertDocument,
+    AlertError,
+    AlertFinding,
+    AlertGap,
+    AlertNotice,
+)
+from driftwarden.reports.description import (
+    Entry,
+    Excerpt,
+    FindingDetails,
+    ResourceName,
+    describe_change,
+    describe_edits,
+    describe_elements,
+    parse_excerpt,
+    to_sentence,
+)
 
-LINE_LENGTH: Final = 100
-_PATH_LENGTH: Final = 80
-_MAX_WRITERS: Final = 4
-_VALUE_LENGTH: Final = 48
-_TEXT_LENGTH: Final = 300
-"""Reasons and errors often end with the fix, so they may wrap."""
-_UPDATE_LABELS: Final[dict[str | None, str]] = {
-    "expired": ", it is no longer accepted or ignored",
-    "changed": ", changed again",
-    "raised": ", raised",
-    "reminder": ", still open",
+MAX_SHOWN_FINDINGS: Final = 20
+"""An entry shows this many findings, and its revert covers no others."""
+_STACK_LENGTH: Final = 100
+_MESSAGE_LENGTH: Final = 900
+"""A message often ends with the remedy, so it may wrap."""
+_NEWS: Final[dict[str | None, str]] = {
+    "expired": "no longer accepted or ignored",
+    "changed": "changed again",
+    "raised": "now more severe",
+    "reminder": "still open",
 }
-_CERTAINTY_LABELS: Final = {"exact": "By", "operation": "Probably by", "resource only": "Possibly by"}
-_STATEMENTS_LENGTH: Final = 450
-"""A second statement is left out beyond this, so that a page still has room for the author."""
 
 
-class EntryText(NamedTuple):
-    """The parts of one entry in the text. `resource` is shown only if there is no other entry."""
+class Block(NamedTuple):
+    """The findings of one edit with their `entry`, or one other update of an alert."""
 
-    name: str
-    change: str = ""
-    rating: str = ""
-    origin: str = ""
-    notes: str = ""
-    resource: str = ""
-    id: str = ""
+    updates: Sequence[AlertFinding | AlertNotice]
+    entry: Entry | None = None
+
+    @property
+    def first(self) -> AlertFinding | AlertNotice:
+        return self.updates[0]
 
 
-def format_entry(entry: AlertFinding | AlertNotice) -> EntryText:
-    """Return the text of an entry. If that fails for a finding, the text names it and says so."""
-    if isinstance(entry, AlertNotice):
-        return EntryText(f"{entry.severity.upper()}: {shorten_middle(entry.message, 2 * _TEXT_LENGTH)}")
-    notes = " ".join([*entry.notes, entry.missing]).strip()
+def list_blocks(document: AlertDocument) -> list[Block]:
+    """Group what an alert is about. The block of the leading finding comes first."""
+    updates = document.list_updated_entries()
+    blocks = []
+    findings = []
+    for update in updates:
+        if isinstance(update, AlertFinding) and update.names_resource:
+            findings.append(update)
+        else:
+            blocks.append(Block([update]))
+
+    for own in group_by(findings, lambda item: (item.account, item.region, item.stack)).values():
+        details = list(map(_to_details, own))
+        # An id can occur twice, for a value that is gone and for the present one.
+        originals = dict(zip(map(id, details), own, strict=True))
+        for entry in describe_edits(details):
+            blocks.append(Block([originals[id(item)] for item in entry.findings], entry))
+    return sorted(blocks, key=lambda block: updates.index(block.first))
+
+
+def format_block(block: Block, document: AlertDocument) -> list[str]:
+    """Return the lines of a block. If that fails for an edit, they name it and say so."""
+    first = block.first
+    if isinstance(first, AlertNotice):
+        return [f"{first.severity.upper()}  {format_message(first)}"]
+    if block.entry is None:
+        return [format_message(first)]
     try:
-        text = _format_finding(entry)
+        return [*_format_entry(block.entry), *_format_ids(block.entry, document)]
     except Exception as error:
-        text = EntryText(entry.logical_id, entry.path, f"{entry.severity.level.upper()}: {entry.summary}.")
-        notes = report_missing("The details of this finding", error)
-    if entry.names_resource:
-        text = text._replace(id=entry.id)
-    return text._replace(notes=notes)
+        title = f"{first.severity.level.upper()}  {first.summary}"
+        return [
+            title,
+            f"{first.logical_id} {first.path}",
+            report_missing("The details of this finding", error),
+        ]
 
 
-def format_error(error: AlertError) -> EntryText:
-    """Return the text of a failed scan."""
-    message = shorten_middle(f"{error.type}: {error.message}", 2 * _TEXT_LENGTH)
-    return EntryText("The scan failed, so the drift status is unknown.", message)
+def format_message(update: AlertFinding | AlertNotice) -> str:
+    """Return the text of an update that names no resource, such as the end of a failed scan."""
+    if isinstance(update, AlertNotice):
+        return shorten_middle(update.message, _MESSAGE_LENGTH)
+    if update.status is None:  # Its history could not be read.
+        return f"{update.severity.level.upper()}, {update.update}: {update.summary}. {update.missing}"
+    if update.update == "transient":
+        return to_sentence(f"{update.summary}. It has ended: {update.reason}")
+    return to_sentence(update.reason or update.summary)
 
 
-def format_gap(gap: AlertGap) -> EntryText:
-    """Return the text of a resource that was not fully compared."""
+def format_location(item: AlertDocument | AlertFinding | AlertNotice) -> str:
+    """Return `Stack Shop, eu-west-1, account 111122223333`."""
+    stack = shorten_middle(item.stack, _STACK_LENGTH)
+    return f"Stack {stack}, {item.region}, account {item.account or 'unknown'}"
+
+
+def format_error(error: AlertError) -> list[str]:
+    """Return the lines about a failed scan."""
+    message = shorten_middle(f"{error.type}: {error.message}", _MESSAGE_LENGTH)
+    return ["The scan failed, so the drift status is unknown.", message]
+
+
+def format_gap(gap: AlertGap) -> list[str]:
+    """Return the lines about a resource that was not fully compared."""
     drift = "drift"
     if gap.potential_severity:
         drift = f"{gap.potential_severity} drift"
-    return _build_text(gap, f"Not fully compared, so {drift} could be missed.", gap.reason)
+    resource = ResourceName(gap.logical_id, gap.type, gap.physical_id, gap.construct_path)
+    return [f"Not fully compared, so {drift} could be missed", str(resource), f"  {gap.reason}"]
 
 
-def format_author(finding: AlertFinding) -> str:
-    """Say who made an open finding's change and when, or that this is unknown.
-
-    No name is cut, because that could leave a session name without its role.
-    """
-    if finding.status is None:
-        return ""
-    text = f"Seen since {finding.status.since}, author unknown."
-    if finding.predates_scans:
-        text += " The edit was made before the first scan."
-    if finding.is_author_late:
-        text = f"Seen since {finding.status.since}."
-    if who := finding.author:
-        text = f"{_CERTAINTY_LABELS[who.certainty]} {who.name} at {who.time}, with {who.event}."
-        if who.others:
-            text += f" Or by {escape_controls(join_names(who.others, _MAX_WRITERS))}."
-    if finding.is_author_late:
-        text += " The author is not known yet, because CloudTrail can be 15 minutes late."
-    if earlier := _format_earlier_writers(finding):
-        text += f" {earlier[0].upper()}{earlier[1:]}."
-    return text
+def join_blocks(blocks: Sequence[Sequence[str]]) -> list[str]:
+    """Return the lines of all blocks, with an empty line between two blocks."""
+    lines: list[str] = []
+    for block in filter(None, blocks):
+        lines += ["", *block]
+    return lines[1:]
 
 
-def format_writers(finding: AlertFinding) -> str:
-    """Continue a sentence with `, changed by alice (role Admin); earlier writer: bob`, as far as known."""
-    text = ""
-    if who := finding.author:
-        text = f", changed by {escape_controls(replace(who, others=who.others[:_MAX_WRITERS]).summary)}"
-        if more := who.others[_MAX_WRITERS:]:
-            text += f" or {len(more):,} more"
-    if finding.is_author_late:
-        text += ", author not known yet"
-    if earlier := _format_earlier_writers(finding):
-        text += f"; {earlier}"
-    return text
+def _format_entry(entry: Entry) -> list[str]:
+    lines = [f"{entry.rating}  {entry.title}", str(entry.resource)]
+    changes = map(describe_change, entry.findings[:MAX_SHOWN_FINDINGS])
+    lines += [f"  {change}" for change in changes if change]
+    if rest := entry.findings[MAX_SHOWN_FINDINGS:]:
+        lines.append(f"  ... and {format_count(len(rest), 'more finding')} in the report")
+    return lines + entry.sentences
 
 
-def _format_earlier_writers(finding: AlertFinding) -> str:
-    if finding.status is None:
-        return ""
-    names = truncate_list(finding.status.earlier_writers, _MAX_WRITERS)
-    return escape_controls(format_earlier_writers(names))
+def _format_ids(entry: Entry, document: AlertDocument) -> list[str]:
+    """An id is long, so it is printed only for a finding that may need an answer, and has no command."""
+    commands = " ".join(document.next_steps)
+    ids = [finding.id for finding in entry.findings if not finding.is_over and finding.id not in commands]
+    if not ids:
+        return []
+    return [f"Id: {join_names(ids, 1)}"]
 
 
-def _format_finding(finding: AlertFinding) -> EntryText:
-    level = finding.severity.level.upper()
-    if finding.status is None:  # Its history could not be read.
-        return EntryText(f"{level}, {finding.update}: {finding.summary}")
-    if finding.update == "transient":
-        return _format_transient(finding)
-    if finding.state in SUPPRESSED_STATES:
-        return _format_accepted(finding)
-    if finding.state not in OPEN_STATES:
-        return _format_ended(finding)
-    if finding.state is FindingState.UNKNOWN:
-        rating = f"{level}, open since {finding.status.first_seen}. This scan could not check it."
-        return _build_text(finding, finding.path, rating)
-    rating = f"{level}{_UPDATE_LABELS.get(finding.update, '')}: {finding.severity.reason}."
-    return _build_text(finding, _format_change(finding), rating, format_author(finding))
-
-
-def _format_transient(finding: AlertFinding) -> EntryText:
-    rating = f"{finding.severity.level.upper()}: {finding.severity.reason or finding.summary}."
-    seen = f"Seen at {finding.seen_at}{format_writers(finding)}"
-    return _build_text(finding, finding.path, rating, f"{seen}. It has ended: {finding.reason}.")
-
-
-def _format_accepted(finding: AlertFinding) -> EntryText:
-    suppression = finding.suppression or Suppression(kind=SuppressionKind.ACCEPTANCE)
-    origin = f"{finding.state.capitalize()} by {suppression.by or 'a person'}"
-    if suppression.at:
-        origin += f" at {suppression.at}"
-    if suppression.expires:
-        origin += f", until {suppression.expires}"
-    else:
-        origin += ", with no expiry"
-    # The reason is free text. Quotes keep it apart from our own statements.
-    reason = format_json(shorten_middle(suppression.reason or "no reason given", _TEXT_LENGTH))
-    rating = f"{finding.severity.level.upper()}, not fixed: {finding.severity.reason}."
-    return _build_text(finding, _format_change(finding), rating, f"{origin}: {reason}")
-
-
-def _format_ended(finding: AlertFinding) -> EntryText:
-    level = finding.severity.level
-    if not finding.names_resource:
-        return EntryText(f"{finding.reason.capitalize()}.")
-    if not finding.remains_live:
-        return _build_text(finding, finding.path, f"Ended (was {level}): {finding.reason}.")
-    change = ": ".join(part for part in (finding.path, finding.severity.reason) if part)
-    return _build_text(finding, change, f"{level.upper()}, not fixed: {finding.reason}.")
-
-
-def _build_text(entry: AlertFinding | AlertGap, change: str, rating: str, origin: str = "") -> EntryText:
-    # Mail clients would turn a queue's URL into a link.
-    physical_id = re.sub(r"^https?://.*/", "", entry.physical_id)
-    rating = shorten_middle(rating, _TEXT_LENGTH)
-    if not (isinstance(entry, AlertFinding) and entry.statements):
-        change = shorten_middle(change, 2 * LINE_LENGTH)
-    if isinstance(entry, AlertFinding) and entry.other_accounts:
-        # The change is shortened, which can cut an account out of it.
-        rating += f" Other accounts: {', '.join(entry.other_accounts)}."
-    return EntryText(
-        name=shorten_middle(entry.construct_path or entry.logical_id, LINE_LENGTH),
-        resource=shorten_middle(f"{entry.type} {physical_id}".strip(), LINE_LENGTH),
-        change=change,
-        rating=rating,
-        origin=origin,
+def _to_details(finding: AlertFinding) -> FindingDetails:
+    elements = (
+        describe_elements("added", list(map(Excerpt, finding.added)), finding.added_more),
+        describe_elements("removed", list(map(Excerpt, finding.removed)), finding.removed_more),
     )
+    details = FindingDetails(
+        id=finding.id,
+        resource=ResourceName(finding.logical_id, finding.type, finding.physical_id, finding.construct_path),
+        path=finding.path,
+        severity=finding.severity,
+        summary=finding.summary,
+        expected=_parse_value(finding, finding.expected),
+        live=_parse_value(finding, finding.live),
+        differences=finding.statements or list(filter(None, elements)),
+        more_differences=finding.statements_more,
+        other_accounts=finding.other_accounts,
+        is_author_late=finding.is_author_late,
+        predates_scans=finding.predates_scans,
+        is_partly_undone=finding.is_partly_undone,
+        is_unchecked=finding.state is FindingState.UNKNOWN,
+        notes=list(filter(None, [*finding.notes, finding.missing])),
+    )
+    if status := finding.status:
+        details = replace(
+            details, who=status.who, earlier_writers=status.earlier_writers, seen_at=status.since
+        )
+    if finding.update == "transient":
+        return replace(details, is_transient=True, seen_at=finding.seen_at, end_reason=finding.reason)
+    if finding.state in SUPPRESSED_STATES:
+        return replace(details, suppression=finding.suppression)
+    if finding.state not in OPEN_STATES:
+        return replace(details, end_reason=finding.reason, remains_live=finding.remains_live, seen_at="")
+    if finding.is_partly_undone:
+        return replace(details, news="this remains")
+    return replace(details, news=_NEWS.get(finding.update, ""))
 
 
-def _format_change(finding: AlertFinding) -> str:
-    """Format the path with `old -> new`, or with the first added and removed values."""
-    path = shorten_middle(finding.path, _PATH_LENGTH)
-    if not path:
-        return "Deleted from AWS"
-    if finding.statements:
-        return f"{path}: {_format_statements(finding)}"
-    old = _format_value(finding, finding.expected)
-    new = _format_value(finding, finding.live)
-    if old and new:
-        start = 0
-        if max(len(old), len(new)) > _VALUE_LENGTH:
-            start = find_excerpt_start(old, new)
-        return f"{path}: {_cut(old, start)} -> {_cut(new, start)}"
-    parts = []
-    if new or finding.added:
-        parts.append(_format_elements("added", finding.added or [new], finding.added_more, path))
-    if old or finding.removed:
-        parts.append(_format_elements("removed", finding.removed or [old], finding.removed_more, path))
-    if not parts:
-        return path
-    return f"{path}: {'; '.join(parts)}"
-
-
-def _format_statements(finding: AlertFinding) -> str:
-    shown = finding.statements
-    if sum(map(len, shown)) > _STATEMENTS_LENGTH:
-        shown = shown[:1]
-    text = "; ".join(shown)
-    if more := len(finding.statements) - len(shown) + finding.statements_more:
-        text += f" and {format_count(more, 'more statement')}"
-    return text
-
-
-def _format_value(finding: AlertFinding, value: object) -> str:
-    if value is ABSENT:
-        return ""
-    if finding.shortened:
-        return str(value)
-    return format_json(value)
-
-
-def _format_elements(verb: str, values: list[str], omitted: int, path: str) -> str:
-    """Format `added VALUE and 2 more`."""
-    text = verb
-    first = values[0]
-    # The path of a list element can end with its whole value.
-    if first.strip('"') not in path:
-        text += f" {_cut(first, 0, 2 * _VALUE_LENGTH)}"
-    if more := len(values) - 1 + omitted:
-        text += f" and {more:,} more"
-    return text
-
-
-def _cut(text: str, start: int, length: int = _VALUE_LENGTH) -> str:
-    excerpt = text[start : start + length]
-    if start:
-        excerpt = f"...{excerpt}"
-    if len(text) > start + length:
-        excerpt += "..."
-    return excerpt
+def _parse_value(finding: AlertFinding, value: Any) -> Any:
+    if finding.shortened and value is not ABSENT:
+        return parse_excerpt(value)
+    return value

@@ -9,6 +9,7 @@ from typing import Final
 
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE
+from driftwarden.core.finding_status import CERTAINTIES
 from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
@@ -20,7 +21,11 @@ from driftwarden.notifications.alert.model import AlertChange, AlertDigestLine, 
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.digest.lines import Line
 from driftwarden.notifications.digest.problems import ProblemGroup
-from driftwarden.reports.sentence import format_name, format_property, remove_details
+from driftwarden.reports.description import (
+    ResourceName,
+    describe_drift,
+)
+from driftwarden.reports.sentence import format_name, remove_details
 from driftwarden.reports.storage.location import ReportLocation
 
 _LINE_LIMITS: Final = (60, 30, 10, 3, 1)
@@ -28,8 +33,6 @@ _LINE_LIMITS: Final = (60, 30, 10, 3, 1)
 _MAX_NAMES: Final = 5
 _MAX_PROBLEM_NAMES: Final = 50
 _MAX_UNREADABLE: Final = 3
-_UNRATED_SECTIONS: Final = ("authors", "ends")
-"""Their lines are no new risk, so a subject that names one has no severity."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -78,13 +81,18 @@ class DigestMessage:
         stacks = [entry.stack for entry in entries]
         stacks += [stack for group in self.problems for stack in group.stacks]
         stacks = list(dict.fromkeys(stacks))
+        # The subject names the most severe line that it may rate, or else the first.
+        rated = sorted(
+            (line for line in listed if line.is_rated), key=lambda line: line.leading_entry.severity.rank
+        )
+        leading = [_describe_line(line, self.labels) for line in (rated or listed)[:1]]
         severity = None
-        if shown and shown[0].section not in _UNRATED_SECTIONS:
-            severity = shown[0].severity
-        problem = self._find_leading_problem(shown, severity)
+        if rated:
+            severity = leading[0].severity
+        problem = self._find_leading_problem(leading, severity)
         if problem:
             severity = problem.oldest.severity
-        subject, headline = self._format_subject(severity, self._list_headlines(shown, problem))
+        subject, headline = self._format_subject(severity, self._list_headlines(leading, problem))
         has_news = bool(sections.keys() - {"open"} or self.unreadable)
         change: AlertChange = "changed" if has_news else "persisting"
         return AlertDocument(
@@ -196,10 +204,17 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
     return AlertDigestLine(
         section=line.section,
         severity=leading.severity,
+        is_open=line.is_open,
         author=line.key.author,
+        certainty=max(
+            (entry.certainty for entry in entries if entry.authors), key=CERTAINTIES.index, default=None
+        ),
+        rule=leading.rule,
         type=line.key.resource_type,
         path=line.key.path,
-        logical_id=leading.logical_id,
+        logical_id=leading.resource.logical_id,
+        physical_id=leading.resource.physical_id,
+        construct_path=leading.resource.construct_path,
         summary=leading.summary,
         counts=line.count_actions(),
         first_at=min(entry.at for entry in entries),
@@ -221,13 +236,17 @@ def _summarize_line(line: AlertDigestLine) -> str:
     """Only a finding's sentence is quoted. Whoever edits or accepts chooses the names and the reasons."""
     if "stackDeleted" in line.counts:
         return f"{format_count(line.stack_count, 'short-lived stack')} deleted"
+    if line.section == "authors" and line.is_open:
+        return f"author found for {describe_drift([line.path])}"
     if line.section == "authors":
         return "the author of an earlier alert is known"
     if line.section == "ends":
         (action,) = line.counts
-        return f"drift of {format_property(line.path)} {action}"
+        return f"{describe_drift([line.path])} {action}"
     if line.section == "open":
         return f"still open: {remove_details(line.summary)}"
+    if not line.is_open:
+        return f"has ended: {remove_details(line.summary)}"
     return remove_details(line.summary)
 
 
@@ -237,7 +256,7 @@ def _list_places(line: AlertDigestLine) -> list[str]:
         return [""]
     if line.stack_count > 1:
         return [format_count(line.stack_count, "stack")]
-    name = format_name(line.logical_id, "a resource")
+    name = format_name(ResourceName(line.logical_id, construct_path=line.construct_path).name, "a resource")
     if line.finding_count > 1:
         name = format_count(line.finding_count, "resource")
     if line.stacks == [UNMANAGED_STACK]:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import hashlib
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple, get_args
 
+from driftwarden.core.finding_status import Certainty
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
@@ -17,6 +18,9 @@ from driftwarden.notifications.alert.model import DigestAction, DigestSection
 from driftwarden.notifications.digest.problems import OpenProblem, ProblemGroup, group_problems
 from driftwarden.notifications.digest.queue import QueuedChange
 from driftwarden.notifications.digest.state import BatchPart
+from driftwarden.reports.description import (
+    ResourceName,
+)
 from driftwarden.reports.sentence import remove_details
 
 UNKNOWN_AUTHOR: Final = "an unknown author"
@@ -45,17 +49,25 @@ class DigestEntry(NamedTuple):
     action: DigestAction
     severity: SeverityLevel
     stack: StackId
-    logical_id: str
+    resource: ResourceName
     finding_id: str
     summary: str
+    rule: str
+    authors: tuple[str, ...]
+    certainty: Certainty
 
 
 @dataclass(slots=True)
 class Line:
-    """The entries of one author, property and reason."""
+    """The entries of one author, property and reason.
+
+    Attributes:
+        is_open: One of its findings may still be open with the line's severity. Set by `select_lines`.
+    """
 
     key: LineKey
     entries: list[DigestEntry] = field(default_factory=list)
+    is_open: bool = False
 
     @property
     def section(self) -> DigestSection:
@@ -68,6 +80,11 @@ class Line:
     def leading_entry(self) -> DigestEntry:
         """The last value, even if it is gone. Without a value, the last of the most severe entries."""
         return max(self.entries, key=lambda entry: (entry.action == "set", -entry.severity.rank, entry.at))
+
+    @property
+    def is_rated(self) -> bool:
+        """Whether a subject may have its severity: it is still open, or it was critical."""
+        return self.section != "ends" and (self.is_open or self.key.level is SeverityLevel.CRITICAL)
 
     def count_actions(self) -> Counter[DigestAction]:
         """Count the entries of each action."""
@@ -82,6 +99,7 @@ class Digest:
         unreadable: A sentence about each object that could not be read.
         parts: The parts of the queue that concern it, including those that it has received.
         critical_values: The result of `hash_value` for each of its open critical findings.
+        checked_stacks: The stacks whose open findings it has. Of any other, each finding may be open.
     """
 
     lines: dict[LineKey, Line] = field(default_factory=dict)
@@ -89,6 +107,7 @@ class Digest:
     unreadable: list[str] = field(default_factory=list)
     parts: set[BatchPart] = field(default_factory=set)
     critical_values: set[str] = field(default_factory=set)
+    checked_stacks: set[StackId] = field(default_factory=set)
 
     @property
     def has_open_findings(self) -> bool:
@@ -111,7 +130,18 @@ class Digest:
             for key, line in self.lines.items()
             if is_weekly or key.section != "open" or key.level is SeverityLevel.CRITICAL
         ]
+        entries = (entry for line in self.lines.values() for entry in line.entries)
+        open_levels = {entry.finding_id: entry.severity for entry in entries if entry.action == "open"}
+        for line in due:
+            line.is_open = line.section != "ends" and any(
+                self._may_be_open(entry, open_levels) for entry in line.entries
+            )
         return sorted(due, key=_rank_line)
+
+    def _may_be_open(self, entry: DigestEntry, open_levels: Mapping[str, SeverityLevel]) -> bool:
+        if level := open_levels.get(entry.finding_id):
+            return level.is_at_least(entry.severity)
+        return entry.stack not in self.checked_stacks
 
 
 def describe_change(change: QueuedChange) -> tuple[LineKey, DigestEntry]:
@@ -130,18 +160,27 @@ def describe_change(change: QueuedChange) -> tuple[LineKey, DigestEntry]:
         action=change.action,
         severity=change.severity,
         stack=change.stack_id,
-        logical_id=change.logical_id,
+        resource=ResourceName(
+            change.logical_id, change.resource_type, change.physical_id, change.construct_path
+        ),
         finding_id=change.finding_id,
         summary=change.summary,
+        rule=change.rule,
+        authors=tuple(sorted(change.authors)),
+        certainty=change.certainty,
     )
     return key, entry
 
 
 def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[LineKey, DigestEntry]:
     """Return an open finding as an entry, with the key of its line."""
-    author = ""
-    if finding.attribution.author:
-        author = " or ".join(sorted(writer.name for writer in finding.attribution.author.writers))
+    authors: tuple[str, ...] = ()
+    certainty: Certainty = "resource only"
+    author = finding.attribution.author
+    # Whoever removed a part of the access did not grant the rest.
+    if author and author.who and not finding.is_partly_undone:
+        authors = tuple(sorted(writer.name for writer in author.writers))
+        certainty = author.who.certainty
     accounts = ", ".join(finding.value.other_accounts)
     summary = finding.description
     if finding.assessment.rule == FOREIGN_ACCOUNT_RULE and accounts:
@@ -154,13 +193,16 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
         action="open",
         severity=finding.level,
         stack=stack,
-        logical_id=finding.logical_id,
+        resource=finding.resource_name,
         finding_id=finding.get_id(stack),
         summary=summary + doubt,
+        rule=finding.assessment.rule,
+        authors=authors,
+        certainty=certainty,
     )
     resource_type = _get_line_type(finding.type, finding.path)
     reason = f"{finding.assessment.reason} {accounts}{doubt}"
-    return LineKey("open", author, resource_type, finding.path, finding.level, reason), entry
+    return LineKey("open", " or ".join(authors), resource_type, finding.path, finding.level, reason), entry
 
 
 def hash_value(finding: TrackedFinding) -> str:

@@ -10,6 +10,7 @@ from typing import Final, Literal, TypeAlias
 
 from pydantic import Field
 
+from driftwarden.core.finding_status import Certainty
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
@@ -34,8 +35,10 @@ class QueuedChange(LenientModel, StackFieldsMixin):
         seen_at: When a scan saw it.
         owner: The stack's owner, who may have no topic; or "".
         authors: Who made it, such as `role Release`. Empty if that is unknown, or the action has no author.
+        certainty: See `ChangeActor`.
         summary: For `set`, a sentence about the finding. Otherwise, why it ended.
         reason: Why the value that was set or ended has its severity, if that is still known.
+        rule: Likewise, the id of its severity rule.
     """
 
     id: str
@@ -50,10 +53,14 @@ class QueuedChange(LenientModel, StackFieldsMixin):
     finding_id: str = ""
     logical_id: str = ""
     resource_type: str = ""
+    physical_id: str = ""
+    construct_path: str = ""
     path: str = ""
     authors: list[str] = Field(default=[])
+    certainty: Certainty = "resource only"
     summary: str = ""
     reason: str = ""
+    rule: str = ""
 
 
 class ChangeBatch(VersionedModel):

@@ -27,13 +27,15 @@ _ESCAPES: Final = str.maketrans({"`": "'", "&": "&amp;", "<": "&lt;", ">": "&gt;
 def build_chat_message(document: AlertDocument) -> str:
     """Render an alert as custom notification JSON. Messages about the same stack share a thread."""
     title = _escape(document.subject)
-    text = "\n".join(format_body(document))
-    steps = map(_escape, format_steps(document))
+    steps = format_steps(document)
+    # The revert of many findings is too long for a step. It comes before the entries, which may be cut.
+    long_commands = [step for step in document.next_steps if len(_escape(step)) > MAX_STEP_LENGTH]
+    text = "\n".join([*long_commands, *format_body(document)])
     content = {
         "textType": "client-markdown",
         "title": title,
         "description": _format_block(text, "Run `driftwarden status` for the rest."),
-        "nextSteps": [step for step in steps if len(step) <= MAX_STEP_LENGTH],
+        "nextSteps": [step for step in map(_escape, steps) if len(step) <= MAX_STEP_LENGTH],
         "keywords": [word for word in (document.kind, document.change, document.severity) if word],
     }
     resources = list(dict.fromkeys(finding.logical_id for finding in document.findings))

@@ -1,0 +1,5 @@
+"""These tests invoke the gate's handlers on moto."""
+
+from tests.support.gate.harness import calls, gate
+
+__all__ = ["calls", "gate"]

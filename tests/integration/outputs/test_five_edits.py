@@ -1,0 +1,267 @@
+"""The same five edits, and their ends, in each output for people. `expected/` has one file for each output.
+
+| Edit | Author | End |
+| --- | --- | --- |
+| Port 22 is opened over IPv4 and IPv6 | bob | The revert that the alert offers |
+| AdministratorAccess is attached | ann | She detaches it |
+| Block Public Access is turned off | eli | Someone else turns it on |
+| Another service may assume a role | Unknown | A deploy declares it |
+| A queue's timeout is raised | A tool | It is raised again, and then accepted |
+
+After a change of wording, run this test with `UPDATE_EXPECTED=1`, and review the diff of the files.
+"""
+
+from __future__ import annotations
+
+import html
+import json
+import os
+import re
+from collections import defaultdict
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+from moto.iam.models import AWSManagedPolicy, iam_backends
+
+import send_digest.handler
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.version import __version__
+from tests.support import clock
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.clients import get_client
+from tests.support.gate.harness import GateHarness, get_id
+from tests.support.gate.step_functions import ACCOUNT
+from tests.support.notifications.digests import CONTEXT
+from tests.support.scan.cloudtrail_records import build_record, build_role_session
+
+EXPECTED = Path(__file__).with_name("expected")
+ADMIN = "arn:aws:iam::aws:policy/AdministratorAccess"
+SETTINGS = ("BlockPublicAcls", "BlockPublicPolicy", "IgnorePublicAcls", "RestrictPublicBuckets")
+
+
+def build_trust(*services: str) -> dict[str, Any]:
+    statements = [
+        {"Effect": "Allow", "Principal": {"Service": f"{name}.amazonaws.com"}, "Action": "sts:AssumeRole"}
+        for name in services
+    ]
+    return {"Version": "2012-10-17", "Statement": statements}
+
+
+class Shop:
+    """A cdkd stack on moto. `outputs` collects what people read, by the name of its file."""
+
+    def __init__(self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.gate = gate
+        self.outputs: dict[str, list[str]] = defaultdict(list)
+        self._records: list[dict[str, Any]] = []
+        self._answer = gate.calls.before
+        monkeypatch.setattr(gate.calls, "before", self._intercept)
+
+        self.s3 = gate.harness.s3
+        self.iam = get_client("iam")
+        self.ec2 = get_client("ec2")
+        self.s3.create_bucket(Bucket="acme-receipts")
+        self.block_public_access(is_blocked=True)
+        self.group = self.ec2.create_security_group(GroupName="web", Description="web")["GroupId"]
+        for name in ("shop-worker", "shop-jobs"):
+            self.iam.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(build_trust("lambda")))
+        self.deploy(jobs_trust=build_trust("lambda"))
+
+    def deploy(self, jobs_trust: dict[str, Any]) -> None:
+        blocked = {"PublicAccessBlockConfiguration": dict.fromkeys(SETTINGS, True)}
+        declared: dict[str, tuple[str, str, Any]] = {
+            "Firewall": ("EC2::SecurityGroup", self.group, {"GroupDescription": "web"}),
+            "Jobs": ("IAM::Role", "shop-jobs", {"AssumeRolePolicyDocument": jobs_trust}),
+            "Orders": ("SQS::Queue", self.gate.queues["Orders"], {"VisibilityTimeout": "30"}),
+            "Receipts": ("S3::Bucket", "acme-receipts", blocked),
+            "Worker": ("IAM::Role", "shop-worker", {"AssumeRolePolicyDocument": build_trust("lambda")}),
+        }
+        resources = {
+            name: {"resourceType": f"AWS::{kind}", "physicalId": physical_id, "properties": properties}
+            for name, (kind, physical_id, properties) in declared.items()
+        }
+        now = int(datetime.now(UTC).timestamp() * 1000)
+        state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": resources}
+        body = json.dumps(state | {"outputs": {}, "lastModified": now})
+        self.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/state.json", Body=body)
+
+    def block_public_access(self, *, is_blocked: bool) -> dict[str, Any]:
+        """Change the bucket, and return the request as CloudTrail logs it."""
+        request: Any = {"PublicAccessBlockConfiguration": dict.fromkeys(SETTINGS, is_blocked)}
+        self.s3.put_public_access_block(Bucket="acme-receipts", **request)
+        return {"bucketName": "acme-receipts", **request}
+
+    def log(self, session: str, service: str, operation: str, request: dict[str, Any]) -> None:
+        """Log a write. `session` is a role and a session name, such as `Admin/ann@example.com`."""
+        role, name = session.split("/")
+        record = build_record(service, operation, request)
+        record["eventID"] = f"event-{len(self._records)}"
+        record["userIdentity"] = build_role_session(role, ACCOUNT, name)
+        record["eventTime"] = format_timestamp(datetime.now(UTC))
+        self._records.insert(0, record)
+
+    def scan(self) -> dict[str, Any]:
+        wait(30)
+        event = {"stack": "Shop", "region": "us-east-1", "scheduledTime": datetime.now(UTC).isoformat()}
+        response: dict[str, Any] = self.gate.harness.invoke(event)
+        wait(30)
+        return response
+
+    def run(self, command: str) -> None:
+        result = invoke_cli_without_capsys(*command.split())
+        self.outputs["terminal"].append(f"$ driftwarden {command}\n{result.out}")
+
+    def read_page(self, name: str, prefix: str) -> None:
+        """Collect the text of the latest page with a prefix."""
+        key = self.s3.list_objects_v2(Bucket="reports", Prefix=prefix)["Contents"][-1]["Key"]
+        page = self.s3.get_object(Bucket="reports", Key=key)["Body"].read().decode()
+        page = re.sub(r"(?s)<(head|script|style|select)\b.*?</\1>", "", page)
+        lines = html.unescape(re.sub("<[^>]*>", " ", page)).splitlines()
+        self.outputs[name].append("\n".join(" ".join(line.split()) for line in lines if line.strip()))
+
+    def read_everything(self) -> None:
+        send_digest.handler.handler({}, CONTEXT)
+        self.run("drift Shop --strict")
+        self.run("status --all")
+        self.read_page("report-page", f"pages/{ACCOUNT}/")
+        self.read_page("digest-page", "pages/digests/")
+
+    def _intercept(self, operation: str, request: dict[str, Any]) -> Any:
+        if operation == "LookupEvents":
+            start = format_timestamp(request["StartTime"])
+            records = [record for record in self._records if record["eventTime"] >= start]
+            return {"Events": [{"CloudTrailEvent": json.dumps(record)} for record in records]}
+        if operation == "Publish":
+            self._collect_message(request)
+        return self._answer(operation, request)
+
+    def _collect_message(self, request: dict[str, Any]) -> None:
+        message = json.loads(request["Message"])
+        if content := message.get("content"):
+            parts = [content["title"], content["description"], *content.get("nextSteps", [])]
+            self.outputs["chat"].append("\n".join(parts))
+            return
+        name = "email"
+        if "planId" in request.get("MessageAttributes", ()):
+            name = "approval"
+        elif "[digest]" in request["Subject"]:
+            name = "digest"
+        self.outputs[name].append(f"Subject: {request['Subject']}\n\n{message['default']}")
+
+
+def wait(minutes: int) -> None:
+    clock.freeze(datetime.now(UTC) + timedelta(minutes=minutes))
+
+
+def make_edits(shop: Shop) -> None:
+    ranges = {"IpRanges": [{"CidrIp": "0.0.0.0/0"}], "Ipv6Ranges": [{"CidrIpv6": "::/0"}]}
+    ssh = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, **ranges}
+    shop.ec2.authorize_security_group_ingress(GroupId=shop.group, IpPermissions=[ssh])
+    logged = {
+        "ipProtocol": "tcp",
+        "fromPort": 22,
+        "toPort": 22,
+        "ipRanges": {"items": [{"cidrIp": "0.0.0.0/0"}]},
+        "ipv6Ranges": {"items": [{"cidrIpv6": "::/0"}]},
+    }
+    request = {"groupId": shop.group, "ipPermissions": {"items": [logged]}}
+    shop.log("Admin/bob@example.com", "ec2", "AuthorizeSecurityGroupIngress", request)
+
+    shop.iam.attach_role_policy(RoleName="shop-worker", PolicyArn=ADMIN)
+    shop.log(
+        "Admin/ann@example.com", "iam", "AttachRolePolicy", {"roleName": "shop-worker", "policyArn": ADMIN}
+    )
+
+    request = shop.block_public_access(is_blocked=False)
+    shop.log("Admin/eli@example.com", "s3", "PutBucketPublicAccessBlock", request)
+
+    shop.iam.update_assume_role_policy(
+        RoleName="shop-jobs", PolicyDocument=json.dumps(build_trust("lambda", "ec2"))
+    )
+
+    tune_queue(shop, 120)
+
+
+def tune_queue(shop: Shop, seconds: int) -> None:
+    shop.gate.drift("Orders", seconds=seconds)
+    request = {"queueUrl": shop.gate.queues["Orders"], "attributes": {"VisibilityTimeout": str(seconds)}}
+    shop.log("Tuner/job", "sqs", "SetQueueAttributes", request)
+
+
+def revert_as_offered(shop: Shop) -> str:
+    """Paste the alert's input into the gate, approve the plan, and return its id."""
+    gate = shop.gate
+    (offer,) = re.findall(r'\{"findings".*', shop.outputs["email"][0])
+    plan = gate.plan(**json.loads(offer))
+    gate.request_approval(plan, requested_at=datetime.now(UTC))
+    gate.decide(plan)
+    gate.execute(plan)
+    gate.verify(plan)
+    gate.notify(plan)
+    assert (
+        shop.ec2.describe_security_groups(GroupIds=[shop.group])["SecurityGroups"][0]["IpPermissions"] == []
+    )
+    return str(plan["planId"])
+
+
+def end_other_edits(shop: Shop) -> None:
+    shop.iam.detach_role_policy(RoleName="shop-worker", PolicyArn=ADMIN)
+    shop.log(
+        "Admin/ann@example.com", "iam", "DetachRolePolicy", {"roleName": "shop-worker", "policyArn": ADMIN}
+    )
+    request = shop.block_public_access(is_blocked=True)
+    shop.log("OnCall/ada@example.com", "s3", "PutBucketPublicAccessBlock", request)
+    shop.scan()
+    tune_queue(shop, 150)
+    shop.scan()
+    shop.run(f"accept {get_id('Orders')} --reason import --yes")
+    shop.scan()
+    shop.deploy(jobs_trust=build_trust("lambda", "ec2"))
+    shop.scan()
+
+
+@pytest.fixture
+def shop(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> Shop:
+    variables = {
+        "HAS_GATE": "true",
+        "CHAT_TOPIC_ARN": gate.harness.topic,
+        "CDKD_STATE_BUCKET": "state",
+        "DRIFTWARDEN_REPORTS_BUCKET": "reports",
+        "DIGEST_SETTINGS": json.dumps({"stacks": [f"{ACCOUNT}/us-east-1/Shop"], "owners": []}),
+    }
+    for name, value in variables.items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+    clock.freeze(clock.START)
+    # moto takes seconds to load all of AWS's managed policies.
+    policy = AWSManagedPolicy("AdministratorAccess", ACCOUNT, "us-east-1", document="{}")  # type: ignore[abstract]
+    iam_backends[ACCOUNT]["global"].managed_policies[ADMIN] = policy
+    return Shop(gate, monkeypatch)
+
+
+def test_each_output_describes_the_edits_and_their_ends(shop: Shop) -> None:
+    assert shop.scan()["exitStatus"] == 0
+    make_edits(shop)
+    shop.scan()
+    shop.read_everything()
+    shop.run("explain Shop Receipts")
+    shop.run("drift Shop --strict --revert --remove-undeclared --dry-run")
+    plan_id = revert_as_offered(shop)
+    end_other_edits(shop)
+    wait(24 * 60)
+    assert shop.scan()["exitStatus"] == 0
+    shop.read_everything()
+
+    actual = {}
+    for name, texts in shop.outputs.items():
+        text = f"\n\n{'=' * 80}\n\n".join(map(str.rstrip, texts))
+        text = re.sub(r"https://\S*console\S+", "LINK", text).replace(__version__, "VERSION")
+        text = re.sub(r"sgr-\w+", "sgr-0123", text).replace(shop.group, "sg-0123")
+        actual[name] = text.replace(plan_id, "LONG_PLAN_ID").replace(plan_id[:12], "PLAN_ID") + "\n"
+        if os.environ.get("UPDATE_EXPECTED"):
+            (EXPECTED / f"{name}.txt").write_text(actual[name], encoding="utf-8")
+    assert sorted(actual) == sorted(file.stem for file in EXPECTED.iterdir())
+    for name, text in actual.items():
+        assert text == (EXPECTED / f"{name}.txt").read_text(encoding="utf-8"), name
