@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from functools import partial
 from typing import Any
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
+from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.findings.health.outage import track_outage
+from driftwarden.findings.health.outage import OutageTracker, list_faults
 from driftwarden.findings.model.facts import AccountRecord
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredRecord, locate_account_record
@@ -19,7 +19,7 @@ from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.situation import Situation
-from driftwarden.notifications.updates import has_due_updates, list_updates
+from driftwarden.notifications.updates import describe_scan_result, has_due_updates, list_updates
 from driftwarden.reports.storage.keys import build_stack_path
 from runtime.function import log_error
 from runtime.metrics import report_missing_subscriber
@@ -67,7 +67,7 @@ def _request_fleet_delivery(context: ScanContext, history: FindingHistory, rules
 def _deliver_directly(
     context: ScanContext, scan: StoredScan, rules: RecordedRules
 ) -> DeliveryOutcome[FindingHistory]:
-    """Deliver the changes of the rule files, then the stack's alerts, and then the account's problem."""
+    """Deliver the changes of the rule files, then the stack's alerts, and then the account's outages."""
     event = context.event
     history = scan.history
     situation = Situation(now=format_timestamp(datetime.now(UTC)), is_run=event.is_full_listed_scan)
@@ -92,7 +92,9 @@ def _deliver_directly(
     account = None
     account_error = None
     if not event.fleet:
-        account, account_error = _store_outage(context, scan)
+        account, account_error = _store_outages(context, scan, sender)
+    if situation.settings.every_scan and situation.is_run and scan.report.document.exit_status != CLEAN:
+        situation = replace(situation, scan_result=describe_scan_result(history.record, situation.now))
     updates = list_updates(history.record, situation.now, history.record.owner, sender.topics)
     outcome = deliver(history, updates, situation, replace(sender, page=scan.report.location), account)
 
@@ -113,15 +115,19 @@ def _deliver_directly(
     return outcome
 
 
-def _store_outage(
-    context: ScanContext, scan: StoredScan
+def _store_outages(
+    context: ScanContext, scan: StoredScan, sender: SenderContext
 ) -> tuple[StoredRecord[AccountRecord], PublishError | None]:
     """Apply a listed stack's scan to the record that it shares, and return that with any error of S3."""
     role_arn = context.event.role_arn
-    track = partial(
-        track_outage, history=scan.history.record, document=scan.report.document, role_arn=role_arn
-    )
-    return locate_account_record(context.bucket, context.stack, role_arn).store_facts(track)
+    history = scan.history.record
+    document = scan.report.document
+    # Without a topic, an owner's copy would reach the shared topic, which gets the outage itself.
+    owner = ""
+    if list_faults(document) and sender.has_owner_topic(history.owner):
+        owner = history.owner
+    tracker = OutageTracker(document, failed_scans=history.failed_scans, role_arn=role_arn, owner=owner)
+    return locate_account_record(context.bucket, context.stack, role_arn).store_facts(tracker.track)
 
 
 def _deliver_account(

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from typing import Final
 
-from driftwarden.aws.errors import is_aws_unavailable
+from driftwarden.aws.errors import find_fault, is_aws_unavailable
 from driftwarden.core.errors import (
     AwsUnavailable,
     RoleNotAssumed,
@@ -13,6 +14,7 @@ from driftwarden.core.errors import (
     StateNotFound,
     summarize_error,
 )
+from driftwarden.core.faults import ROLE_FAULT
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.findings.tracking.evidence import ScanInputs
@@ -24,6 +26,9 @@ from runtime.function import redactor
 from scan_stack.context import ScanContext
 from scan_stack.rules import RecordedRules
 from scan_stack.session import create_scan_clients
+
+_STATE_SERVICES: Final = {SourceKind.CLOUDFORMATION: "cloudformation", SourceKind.CDKD: "s3"}
+"""botocore's errors name no service, so the fault of a failed scan is named after the stack's source."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,10 +55,18 @@ def describe_failure(context: ScanContext, error: Exception) -> Comparison:
     is_listed_as_cdkd = context.stack.source is SourceKind.CDKD and not context.event.fleet
     if is_listed_as_cdkd and type(error) in (StateBucketNotFound, StateNotFound):
         error = type(error)(f'{error} If CloudFormation deploys this stack, set `source = "cloudformation"`.')
-    if is_aws_unavailable(error) and not isinstance(error, RoleNotAssumed):
+    fault = find_fault(error, _STATE_SERVICES[context.stack.source])
+    if isinstance(error, RoleNotAssumed):
+        fault = ROLE_FAULT
+    elif is_aws_unavailable(error):
         error = AwsUnavailable(summarize_error(error))
     document = build_failure_report(
-        context.stack.ref, error, scan=context.metadata, finished=datetime.now(UTC), redactor=redactor
+        context.stack.ref,
+        error,
+        scan=context.metadata,
+        finished=datetime.now(UTC),
+        redactor=redactor,
+        fault=fault,
     )
     return Comparison(document=document, owner=get_owner(context, None))
 

@@ -28,6 +28,12 @@ _OTHER_POLICY: Final = re.compile(
     r"(?:explicit deny in an?|because no) (service control policy|resource control policy"
     r"|resource-based policy|permissions boundary|VPC endpoint policy)"
 )
+_BLAMED_POLICY: Final = re.compile(r"(?:explicit deny in an?|because no) ([\w -]{1,30}? (?:policy|boundary))")
+_CALLER_POLICIES: Final = {
+    "service control policy": "a service control policy",
+    "identity-based policy": "an identity-based policy",
+    "permissions boundary": "a permissions boundary",
+}
 _OWN_DENY: Final = "explicit deny in an identity-based policy"
 _OWN_DENY_ADVICE: Final = "A Deny statement in the caller's own policies applies, which no grant overrides"
 # For example "because public policies are prevented by the BlockPublicPolicy setting" (S3 User Guide).
@@ -50,6 +56,17 @@ def find_denied_resource(message: str) -> str:
     if not match:
         return ""
     return match[1]
+
+
+def find_caller_policy(message: str) -> str:
+    """Return the caller's policy that an AWS error message blames, as in `a permissions boundary`, or "".
+
+    A resource's name can imitate AWS's words, so a message that also blames any other policy gives "".
+    """
+    blamed = _BLAMED_POLICY.findall(message)
+    if blamed and all(policy in _CALLER_POLICIES for policy in blamed):
+        return _CALLER_POLICIES[blamed[-1]]
+    return ""
 
 
 def format_config_advice(name: str, values: Iterable[str]) -> str:

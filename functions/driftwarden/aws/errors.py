@@ -8,8 +8,10 @@ from typing import Final
 from botocore.exceptions import BotoCoreError, ClientError, HTTPClientError, IncompleteReadError
 from botocore.exceptions import ConnectionError as NoConnectionError
 
-from driftwarden.aws.error_codes import THROTTLING_CODES, format_aws_error, get_error_code
+from driftwarden.aws.denials import find_caller_policy
+from driftwarden.aws.error_codes import THROTTLING_CODES, format_aws_error, get_error_code, get_error_message
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.faults import name_denial, name_unavailability
 
 NETWORK_ERRORS: Final = (HTTPClientError, NoConnectionError, IncompleteReadError)
 """The request got no complete response."""
@@ -23,6 +25,23 @@ def is_aws_unavailable(error: BaseException | None) -> bool:
         status = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)
         return bool(status >= HTTPStatus.INTERNAL_SERVER_ERROR) or get_error_code(error) in THROTTLING_CODES
     return isinstance(error, NETWORK_ERRORS) or is_aws_unavailable(error.__cause__)
+
+
+def find_fault(error: BaseException | None, service: str) -> str:
+    """Name the fault behind an error or one of its causes, if other stacks can share it. Otherwise "".
+
+    A denial that AWS does not blame on the caller's policies is not shared, because an intruder may have
+    locked the scanner out of one resource.
+    """
+    if error is None:
+        return ""
+    if not isinstance(error, ClientError | BotoCoreError):
+        return find_fault(error.__cause__, service)
+    if policy := find_caller_policy(get_error_message(error)):
+        return name_denial(service, policy)
+    if is_aws_unavailable(error):
+        return name_unavailability(service, is_throttled=get_error_code(error) in THROTTLING_CODES)
+    return ""
 
 
 @contextmanager

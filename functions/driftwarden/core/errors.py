@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 from traceback import walk_tb
-from typing import Final
 
 
 class DriftwardenError(Exception):
@@ -44,10 +43,6 @@ class RoleNotAssumed(ConfigurationError):
 
 class AwsUnavailable(DriftwardenError):
     """A scan failed because AWS kept returning server errors, throttled it or could not be reached."""
-
-
-OUTAGE_ERRORS: Final = (RoleNotAssumed.__name__, AwsUnavailable.__name__)
-"""The classes of the errors that stop the scans of many stacks at once, as reports name them."""
 
 
 class DeploymentNotFound(ConfigurationError):
@@ -91,11 +86,15 @@ class LockHeld(StateError):
 
 
 class ValueUnavailable(DriftwardenError):
-    """A value that a template refers to is unknown. It is `fixable` if a permission or a retry can help."""
+    """A value that a template refers to is unknown. It is `fixable` if a permission or a retry can help.
 
-    def __init__(self, reason: str, *, fixable: bool = False) -> None:
+    For `fault`, see `Gap`.
+    """
+
+    def __init__(self, reason: str, *, fixable: bool = False, fault: str = "") -> None:
         super().__init__(reason)
         self.fixable = fixable
+        self.fault = fault
 
 
 class ResourceMissing(ValueUnavailable):
@@ -107,7 +106,7 @@ class ReadError(DriftwardenError):
 
     `operation` is `service:Operation`, `code` the AWS error code, `action` the IAM action that the
     operation needs (empty when permission is not the problem). `is_permanent` means that AWS rejected the
-    request, and would reject it again.
+    request, and would reject it again. For `fault`, see `Gap`.
     """
 
     def __init__(
@@ -118,12 +117,14 @@ class ReadError(DriftwardenError):
         code: str = "",
         action: str = "",
         is_permanent: bool = False,
+        fault: str = "",
     ) -> None:
         super().__init__(message)
         self.operation = operation
         self.code = code
         self.action = action
         self.is_permanent = is_permanent
+        self.fault = fault
 
 
 class UpdateFailed(DriftwardenError):

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.core.findings import ResourceResult, StackReport, counts_as_drift
+from driftwarden.core.findings import Gap, ResourceResult, StackReport, counts_as_drift
 from driftwarden.core.model import NotComparedCause, Outcome, SeverityLevel
 from driftwarden.core.property_paths import is_within
 
@@ -54,6 +54,19 @@ def is_incomplete(resource: ResourceResult) -> bool:
         return not all(gap.acknowledged_by for gap in fixable)
     # No permission or retry helps with an unresolved token, so it does not make the scan incomplete.
     return get_not_compared_cause(resource) not in (None, NotComparedCause.UNRESOLVED_TOKEN)
+
+
+def list_open_gaps(resource: ResourceResult) -> list[Gap]:
+    """List the gaps that make a resource incomplete. One with an empty path is the whole resource."""
+    if not is_incomplete(resource):
+        return []
+    gaps = [gap for gap in resource.gaps if gap.fixable and not gap.acknowledged_by]
+    return gaps or [Gap(path=(), reason=resource.reason, fixable=True, fault=resource.fault)]
+
+
+def has_own_gap(resource: ResourceResult) -> bool:
+    """Return whether a resource is incomplete for any reason other than a fault that stacks can share."""
+    return not all(gap.fault for gap in list_open_gaps(resource))
 
 
 def is_fully_compared(resource: ResourceResult) -> bool:

@@ -173,6 +173,7 @@ class Gap:
         reason: What is missing. For a fixable gap, also the step that clears it.
         fixable: Whether the user can clear it, for example with a permission. It then alerts and gives exit
             code 2 until it is acknowledged. Other gaps are only reported.
+        fault: Its cause if other stacks can share that, such as `sqs is unavailable`. Otherwise "".
         write_only: Whether AWS never returns the value, as with a password.
         acknowledged_by: The ignore rule that covers a fixable gap, `WITHHELD_BY`, or "".
         potential_severity: How severe an edit at this path could be. Lists of gaps are sorted by it.
@@ -182,6 +183,7 @@ class Gap:
     cause: GapCause = GapCause.UNRETURNED
     reason: str = ""
     fixable: bool = False
+    fault: str = field(default="", compare=False)
     write_only: bool = field(default=False, compare=False)
     acknowledged_by: str = ""
     potential_severity: SeverityLevel = field(default=SeverityLevel.MEDIUM, compare=False)
@@ -205,6 +207,7 @@ class ResourceResult:
         physical_id: `***` if built from a secret. Empty for a resource that needs no attention.
         console_url: Link to the AWS console; empty if it would reveal a secret.
         cause: Set if the comparison was incomplete, even for a drifted resource.
+        fault: Like that of a gap, if the whole resource could not be read.
         potential_severity: Potential severity of drift in what was not compared.
         lists: The redacted (expected, live) collections whose elements are findings, by path. Only
             `drift --json` needs them, so they are not stored.
@@ -221,6 +224,7 @@ class ResourceResult:
     construct_path: str = field(default="", compare=False)
     cause: NotComparedCause | None = None
     reason: str = ""
+    fault: str = field(default="", compare=False)
     references_unresolved: bool = False
     gaps: tuple[Gap, ...] = ()
     potential_severity: SeverityLevel | None = field(default=None, compare=False)

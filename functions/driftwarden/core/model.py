@@ -92,12 +92,13 @@ class Acceptance:
 class UnknownValue:
     """Why the template's value at `path` is unknown. It is `fixable` if a permission or a retry can help.
 
-    It `may_be_list` unless it is a part of a longer text.
+    It `may_be_list` unless it is a part of a longer text. For `fault`, see `Gap`.
     """
 
     path: Path
     reason: str
     fixable: bool = False
+    fault: str = ""
     may_be_list: bool = False
 
     @property
@@ -399,6 +400,7 @@ class ReadFailure:
     operation: str = ""
     code: str = ""
     action: str = ""
+    fault: str = ""
     empty_response: bool = False
 
 

@@ -8,7 +8,6 @@ from enum import StrEnum
 from functools import lru_cache
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from driftwarden.core.errors import OUTAGE_ERRORS
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.facts import Problem
@@ -64,7 +63,7 @@ class Silence(StrEnum):
     OTHER_ALERT = "cause"
     """Another alert announces it, such as that about a new rule."""
     ACCOUNT_PROBLEM = "account"
-    """One problem stands for all stacks that an outage keeps from being scanned."""
+    """One problem stands for all stacks that an outage affects."""
 
 
 class Cause(NamedTuple):
@@ -99,11 +98,6 @@ class Cause(NamedTuple):
         return self.rule == ENDED_PROBLEM
 
     @property
-    def is_outage(self) -> bool:
-        """Whether it is a scan that failed for a reason that other stacks share."""
-        return self.rule in OUTAGE_ERRORS
-
-    @property
     def is_critical(self) -> bool:
         """Whether a message about it is critical."""
         return self.level is SeverityLevel.CRITICAL and not self.is_over
@@ -121,6 +115,7 @@ class Update:
         item: The problem or notice, or the value of a `transient` finding.
         hold: Why its own facts keep it from being sent.
         needs_no_message: Another alert announces it, such as that about a new rule. It is only recorded.
+        is_in_outage: Its only news is a fault that other stacks can share.
         changes: The revisions that it stands for. None if it is always sent at once.
         notes: Sentences about the authors of the finding's unsent edits.
         new_tools: The names of the tools that become known authors through its alert.
@@ -138,6 +133,7 @@ class Update:
     route: Route = Route.TOPIC
     hold: Hold | None = None
     needs_no_message: bool = False
+    is_in_outage: bool = False
     changes: FindingChanges | None = None
     notes: tuple[str, ...] = ()
     new_tools: tuple[str, ...] = ()

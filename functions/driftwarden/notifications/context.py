@@ -55,3 +55,9 @@ class SenderContext:
         if Route.URGENT not in self.topics:
             return False
         return has_confirmed_subscriber(self.clients, self.topics[Route.URGENT])
+
+    def has_owner_topic(self, owner: str) -> bool:
+        """Ask SNS whether an owner has a topic."""
+        from driftwarden.notifications.sinks.sns import has_owner_topic
+
+        return has_owner_topic(self.clients, self.topics[Route.TOPIC], self.owner_prefix, owner)

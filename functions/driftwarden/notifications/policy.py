@@ -120,6 +120,8 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     to_remind = [u for u in divided.unchanged if (u.stack, u.id) not in released]
     reminders = list(_build_reminders(to_remind, situation))
     messages = [*repeated_pages, *_build_messages(due, reminders, situation)]
+    if situation.scan_result and not any(message.route is Route.TOPIC for message in messages):
+        messages += _build_result_messages(situation.scan_result, situation)
     ended_members = _find_ended_members(divided.urgent, sent, situation)
     return DeliveryPlan(messages, news.silent, news.held, ended_members, news.deferred)
 
@@ -145,8 +147,8 @@ def _divide_updates(updates: Iterable[Update], situation: Situation) -> _Divided
 
 def _mark_silent(update: Update, silence: Silence) -> Update:
     alert_record = replace(update.alert_record, grouping=silence.value)
-    if silence is Silence.ACCOUNT_PROBLEM:
-        # The account's problem has its own end.
+    if silence is Silence.ACCOUNT_PROBLEM and update.change != "changed":
+        # The account's problem has its own end. A finding that changed has alerted, and still needs one.
         alert_record = alert_record.as_ended()
     return replace(update, alert_record=alert_record)
 
@@ -171,6 +173,12 @@ def _build_reminders(unchanged: Sequence[Update], situation: Situation) -> Itera
         for route in (Route.CHAT, Route.TOPIC):
             if route in situation.routes:
                 yield Message(route, owner, "reminder", updates)
+
+
+def _build_result_messages(result: Update, situation: Situation) -> Iterator[Message]:
+    for route in (Route.CHAT, Route.TOPIC):
+        if route in situation.routes:
+            yield from group_updates(route, result.owner, [replace(result, route=route)])
 
 
 def _build_messages(

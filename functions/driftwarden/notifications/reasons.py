@@ -40,10 +40,12 @@ def explain_alerts(
     holds = {update.id: update.hold for update in decision.held}
     deferred_ids = {update.id for update in decision.deferred} - holds.keys()
 
+    in_outage = {update.id for update in decision.silent if update.is_in_outage}
+
     waiting = {}
     unchanged = {}
     for update in updates:
-        if update.change == "unchanged":
+        if update.change == "unchanged" or update.id in in_outage:
             unchanged[update.id] = update
         elif update.id in deferred_ids:
             waiting[update.id] = "The change needs no alert, and will be in a digest."
@@ -98,6 +100,7 @@ def _explain_repeat(
 ) -> str:
     if situation.is_repeated(update):
         return "The rule file repeats it on every scan."
-    if finding.level is SeverityLevel.CRITICAL or history.is_lost_watch(finding):
+    is_in_outage = bool(finding.value.faults) and not situation.fleet
+    if finding.level is SeverityLevel.CRITICAL or history.is_lost_watch(finding) or is_in_outage:
         return "The digest lists it daily."
     return "The digest lists it weekly."

@@ -108,16 +108,15 @@ class TimingRule:
         self, update: Update, changes: FindingChanges, change: FindingChange, last_reset: FindingChange | None
     ) -> Timing:
         """Apply the first test that matches. `last_reset` is an earlier change of the same update."""
-        if SeverityLevel.CRITICAL in (change.level, changes.last_alert.level):
+        is_told_by_rule = _is_told_by_rule(changes, change)
+        if _is_critical(changes, change) and not is_told_by_rule:
             return Timing.AT_ONCE
         if change.is_hidden:
             return Timing.NEVER
-        if change.awaits_rule and update.stack not in self._deleted_for_alert:
+        if change.awaits_rule and self._may_wait_for_rule(update):
             return Timing.AWAITS_AUTHOR
         if change.breaks_rule:
             return Timing.AT_ONCE
-        # The alert about a new rule is the receipt for the findings that it ends.
-        is_told_by_rule = change.action == "ignored"
         if is_told_by_rule or (change.action == "ended" and update.stack in self._deleted_for_digest):
             return Timing.DIGEST
         if self._is_immediate(update, changes):
@@ -132,6 +131,11 @@ class TimingRule:
         if change.can_wait:
             return Timing.AWAITS_AUTHOR
         return Timing.DIGEST
+
+    def _may_wait_for_rule(self, update: Update) -> bool:
+        if self._situation.scan_result and update.alert_record.is_open:
+            return False  # The scan must alert anyway, and this value is a reason.
+        return update.stack not in self._deleted_for_alert
 
     def _is_immediate(self, update: Update, changes: FindingChanges) -> bool:
         """Return whether an update is sent at once whoever made it, and despite `digest_below`."""
@@ -160,6 +164,21 @@ class TimingRule:
         if change.is_pending:
             return not (change.can_wait and self._authors.may_be_known(update, change))
         return self._authors.has_new_author(update, change)
+
+
+def _is_critical(changes: FindingChanges, change: FindingChange) -> bool:
+    return SeverityLevel.CRITICAL in (change.level, changes.last_alert.level)
+
+
+def _is_told_by_rule(changes: FindingChanges, change: FindingChange) -> bool:
+    """Return whether the alert about a new rule is enough for a finding that the rule ends.
+
+    At critical, that holds only if the finding shared its alert. The stacks of such an alert are scanned at
+    different times, so their ends would repeat the alert about the rule all day.
+    """
+    if change.action != "ignored":
+        return False
+    return not _is_critical(changes, change) or changes.last_alert.grouping not in ("", IN_DIGEST)
 
 
 def _is_end_news(update: Update, changes: FindingChanges, change: FindingChange) -> bool:

@@ -137,11 +137,23 @@ class UpdateBuilder:
             change=change,
             cause=cause,
             alert_record=alert_record,
+            is_in_outage=self._is_in_outage(finding, change),
             variant=finding.value.variant or finding.live_hash,
             other_accounts=other_accounts,
             first_seen=finding.timeline.first_seen,
             **fields,
         )
+
+    def _is_in_outage(self, finding: TrackedFinding, change: Change) -> bool:
+        """Return whether an outage stands for an update. What alerted by itself has its own end."""
+        if not finding.value.faults:
+            return False
+        sent = self.last_alerts.get(finding.revisions.id)
+        if sent is None:
+            return not finding.value.own_gap_revision
+        if sent.is_open and change not in ("new", "changed"):
+            return False
+        return finding.value.own_gap_revision <= sent.revision
 
     def compare_notice(self, notice: Notice) -> Iterator[Update]:
         """Yield the update for a notice, unless the route has received it."""

@@ -16,10 +16,11 @@ from functools import partial
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model.facts import FactRecord, Problem
-from driftwarden.findings.model.finding import ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.sent import IN_DIGEST, SentAlert
+from driftwarden.findings.model.sent import SentAlert
 from driftwarden.notifications.causes import (
     ENDED_PROBLEM,
     Cause,
@@ -73,6 +74,18 @@ def _is_too_late_for_chat(on_topic: SentAlert | None, now: str) -> bool:
     return has_elapsed(on_topic.at, now, _CHAT_NOTICE_WAIT)
 
 
+def describe_scan_result(history: FindingHistory, now: str) -> Update:
+    """Return the update for `every_scan` about a scan that exits with 1 or 2, but has no finding to send.
+
+    For example, a deploy is running, or the stack is still deleted.
+    """
+    builder = UpdateBuilder(history, now, history.owner, Route.TOPIC)
+    create = partial(builder.create, id=history.scan_id, alert_record=SentAlert(revision=0, at=now))
+    if history.destroyed_at:
+        return create(change="unchanged", cause=Cause(SeverityLevel.HIGH, "failed", "stackDestroyed"))
+    return create(change="new", cause=Cause(SeverityLevel.MEDIUM, "incomplete", COVERAGE_GAP_ID))
+
+
 def has_due_updates(record: FactRecord) -> bool:
     """Return whether a sender has anything to send or record, on any route."""
     return any(update.is_due for update in list_updates(record, now=_NO_TIME))
@@ -88,7 +101,12 @@ def _list_route_updates(record: FactRecord, now: str, owner: str, route: Route) 
     builder = UpdateBuilder(record, now, owner, route)
     updates: list[Update] = []
     for problem in record.problems:
-        updates.extend(_compare_problem(builder, problem))
+        for update in _compare_problem(builder, problem):
+            if problem.owner:
+                # Chat gets the outage itself, so it needs no owner's copy.
+                updates.append(replace(update, owner=problem.owner, needs_no_message=route is Route.CHAT))
+            else:
+                updates.append(update)
     for notice in record.pending_notices:
         updates.extend(builder.compare_notice(notice))
     if not isinstance(record, FindingHistory):
@@ -119,7 +137,7 @@ def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Updat
         yield create(change="unchanged", cause=cause, alert_record=sent)
     else:
         alert_record = SentAlert(revision=problem.revision, at=builder.now, level=problem.severity)
-        yield create(change="new", cause=cause, alert_record=alert_record)
+        yield create(change="new", cause=cause, alert_record=alert_record, is_in_outage=problem.is_in_outage)
 
 
 class _FindingComparison:
@@ -209,16 +227,8 @@ class _FindingComparison:
         if hold is None and was_value_sent and finding.revisions.is_end_unchecked:
             hold = Hold.UNCHECKED
 
-        # One new rule can end a finding in many stacks. They are scanned at different times, so the ends of
-        # findings that shared an alert would repeat the alert about the rule all day.
-        needs_no_message = False
-        if self._last_alert and was_value_sent and finding.state is FindingState.IGNORED:
-            needs_no_message = self._last_alert.grouping not in ("", IN_DIGEST)
-
         alert_record = self._builder.build_end_record(finding)
-        return self._builder.describe(
-            finding, "ended", get_cause(finding), alert_record, hold=hold, needs_no_message=needs_no_message
-        )
+        return self._builder.describe(finding, "ended", get_cause(finding), alert_record, hold=hold)
 
     def _add_changes(self, update: Update) -> Update:
         """Return an update with what `timing.py` needs. A failed or incomplete scan has no author."""

@@ -69,7 +69,10 @@ def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Updat
     match _rate_problem(problem, sent):
         case Urgency.NEW:
             yield create(
-                change="new", alert_record=replace(alert_record, level=problem.severity), value_id=value_id
+                change="new",
+                alert_record=replace(alert_record, level=problem.severity),
+                value_id=value_id,
+                is_in_outage=problem.is_in_outage,
             )
         case Urgency.OPEN:
             yield create(change="unchanged", alert_record=sent, value_id=value_id)
@@ -137,10 +140,10 @@ def _rate_finding(history: FindingHistory, finding: TrackedFinding) -> Urgency:
 
 
 def _rate_problem(problem: Problem, sent: SentAlert | None) -> Urgency:
-    """Return the urgency of a problem. Only lost watch pages, once it has lasted."""
+    """Return the urgency of a problem. Only lost watch pages, once it has lasted, and no owner's copy."""
     was_open = sent is not None and sent.is_open
     has_lasted = was_open or problem.runs >= RUNS_BEFORE_URGENT
-    is_urgent = problem.is_lost_watch and has_lasted and not problem.ended_at
+    is_urgent = problem.is_lost_watch and has_lasted and not (problem.ended_at or problem.owner)
     return _rate_transition(is_urgent=is_urgent, was_open=was_open)
 
 

@@ -52,7 +52,13 @@ def build_scan_report(
 
 
 def build_failure_report(
-    ref: StackRef, error: BaseException, *, scan: ScanMetadata, finished: datetime, redactor: Redactor
+    ref: StackRef,
+    error: BaseException,
+    *,
+    scan: ScanMetadata,
+    finished: datetime,
+    redactor: Redactor,
+    fault: str = "",
 ) -> ScanReport:
     """Build the stored report for a failed scan: the redacted error, exit status 1 and no results.
 
@@ -62,7 +68,14 @@ def build_failure_report(
         scan: The scan's id, account and start time.
         finished: When the scan ended.
         redactor: Removes known secrets from the error message.
+        fault: See `ScanFailure`.
     """
+    failure = {
+        "class": type(error).__name__,
+        "message": to_json_value(redactor.redact_text(summarize_error(error))),
+    }
+    if fault:
+        failure["fault"] = fault
     return ScanReport.model_validate(
         {
             **_build_header(scan, ref, finished),
@@ -70,10 +83,7 @@ def build_failure_report(
             "summary": summarize(()),
             "findings": [],
             "resources": [],
-            "error": {
-                "class": type(error).__name__,
-                "message": to_json_value(redactor.redact_text(summarize_error(error))),
-            },
+            "error": failure,
         }
     )
 

@@ -66,10 +66,11 @@ class ScanSummary(LenientModel):
 
 
 class ScanFailure(LenientModel):
-    """The exception that stopped a scan, with a redacted message."""
+    """The exception that stopped a scan, with a redacted message. `fault` is like that of a gap."""
 
     error_class: str = Field(alias="class")
     message: str
+    fault: str = ""
 
 
 class Notice(LenientModel):

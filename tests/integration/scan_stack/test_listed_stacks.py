@@ -52,12 +52,14 @@ class ListedStacks:
     Attributes:
         errors: What CloudFormation raises for the requests about a stack, by its name.
         faults: What a service raises for the requests that contain a text, by that service and text.
+        topics: The name of the topic of each published message.
     """
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, names: Iterable[str] = NAMES) -> None:
         self.names = list(names)
         self.errors: dict[str, Exception] = {}
         self.faults: dict[tuple[str, str], Exception] = {}
+        self.topics: list[str] = []
         self.account = MemoryAccount(monkeypatch)
         self.clock = CloudTrailFleet(self.account, monkeypatch, has_events=False)
         monkeypatch.setattr("time.sleep", lambda _: None)
@@ -124,6 +126,8 @@ class ListedStacks:
             for (service, text), fault in self.faults.items():
                 if service == client.meta.service_model.service_name and text in f"{operation} {request}":
                     raise fault
+            if operation == "Publish":
+                self.topics.append(request["TopicArn"].rpartition(":")[2])
             return send(client, operation, request)
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
@@ -161,7 +165,7 @@ class TestOutage:
         stacks.scan()
         stacks.scan()
         (page,) = stacks.account.pager.incidents.values()
-        assert f"Failed so far: Search ({REGION}), Shop ({REGION})." in json.dumps(page)
+        assert f"Affected so far: Search ({REGION}), Shop ({REGION})." in json.dumps(page)
 
     def test_own_alert_does_not_wait_for_the_shared_messages(self, stacks: ListedStacks) -> None:
         stacks.fail("Shop")
@@ -298,6 +302,116 @@ class TestOutage:
         outputs = [stacks.scan(), stacks.scan(), stacks.send_digest(), stacks.account.pager.requests]
         assert all("token" in str(output) for output in (outputs[0], *outputs[2:]))
         assert SECRET not in str([outputs, stacks.account.objects])
+
+
+def deny(reason: str = "with an explicit deny in a service control policy") -> ClientError:
+    return ClientError({"Error": {"Code": "AccessDenied", "Message": f"Not authorized {reason}"}}, "Read")
+
+
+LOCK_OUT: Final = deny("with an explicit deny in a resource-based policy")
+
+
+class TestUnreadableResources:
+    @pytest.mark.parametrize(
+        ("error", "fault"),
+        [(UNAVAILABLE, "sqs is unavailable"), (deny(), "sqs is denied by a service control policy")],
+    )
+    def test_one_alert_one_end_and_a_daily_line(
+        self, stacks: ListedStacks, error: Exception, fault: str
+    ) -> None:
+        stacks.faults["sqs", ""] = error
+        (alert,) = stacks.scan()
+        assert (alert["headline"], alert["exitStatus"]) == (f"{fault} for Billing", 2)
+        assert [(gap["stack"], gap["logicalId"]) for gap in alert["notCompared"]] == [("Billing", "Queue")]
+        assert "Further stacks" in alert["text"]
+        for _ in range(2):
+            digest = stacks.send_digest()
+            assert digest
+            assert f"{fault} in Billing, Search, Shop" in digest["text"]
+            assert stacks.scan(hours=24) == []
+        stacks.faults.clear()
+        (end,) = stacks.scan()
+        assert "It affected Billing" in end["text"]
+        assert "Further stacks" not in end["text"]
+        assert (stacks.scan(), stacks.account.pager.requests) == ([], [])
+
+    def test_stacks_that_compare_nothing_page_once(self, stacks: ListedStacks) -> None:
+        stacks.faults = {("sqs", ""): deny(), ("ec2", ""): deny()}
+        assert list_kinds(stacks.scan() + stacks.scan()) == ["account new"]
+        stacks.faults.clear()
+        assert (list_kinds(stacks.scan()), stacks.account.pager.counts) == (["account resolved"], (1, 0))
+
+    def test_lock_out_leads_its_own_alert_and_ends_no_outage(self, stacks: ListedStacks) -> None:
+        stacks.faults["ec2", ""] = deny()
+        stacks.scan("Shop")
+        stacks.faults["sqs", ""] = LOCK_OUT
+        (alert,) = stacks.scan("Shop")
+        assert (alert["kind"], alert["notCompared"][0]["logicalId"]) == ("incomplete", "Queue")
+
+    def test_lock_out_of_a_resource_in_an_outage_alerts(self, stacks: ListedStacks) -> None:
+        stacks.faults["ec2", ""] = LOCK_OUT
+        assert list_kinds(stacks.scan("Shop")) == ["incomplete new"]
+        stacks.faults["sqs", ""] = deny()
+        assert list_kinds(stacks.scan("Shop", "Search")) == ["account new", "incomplete new"]
+        stacks.faults["sqs", ""] = LOCK_OUT
+        assert list_kinds(stacks.scan("Shop")) == ["failed new", "incomplete changed"]
+
+    def test_value_that_depends_on_an_unreadable_service_joins_it(self, stacks: ListedStacks) -> None:
+        queue = build_queue("Blog")
+        stacks.account.deploy("Blog", Queue=queue)
+        declared = (*queue[:2], {"VisibilityTimeout": "{{resolve:secretsmanager:timeout}}"})
+        stacks.account.api.deploy("Blog", {"Queue": declared})
+        stacks.faults["secretsmanager", ""] = UNAVAILABLE
+        assert [alert["headline"] for alert in stacks.scan("Blog")] == [
+            "secretsmanager is unavailable for Blog"
+        ]
+
+    @pytest.mark.parametrize(
+        ("has_topic", "topics"), [(True, ["alerts", "chat", "of-web"]), (False, ["alerts", "chat"])]
+    )
+    def test_each_topic_is_told_once(
+        self, stacks: ListedStacks, monkeypatch: pytest.MonkeyPatch, has_topic: bool, topics: list[str]
+    ) -> None:
+        monkeypatch.setenv("OWNER_TOPICS", "of-")
+        if not has_topic:
+            stacks.faults["sns", ":of-web"] = build_client_error("NotFound")
+        for failing in (NAMES, ()):
+            stacks.fail(*failing, error=deny())
+            stacks.topics.clear()
+            for _ in range(2):
+                stacks.scan(owner="web", chatTopicArn=f"arn:aws:sns:{REGION}:{ACCOUNT}:chat")
+            assert sorted(stacks.topics) == [*topics, "urgent"]
+
+    def test_no_output_has_a_secret_from_the_error(self, stacks: ListedStacks) -> None:
+        stacks.faults["sqs", ""] = deny(f"for token {SECRET} because no permissions boundary allows it")
+        outputs = [stacks.scan("Shop"), stacks.send_digest(), stacks.account.objects[SHARED_RECORD]]
+        assert all("token" in str(output) for output in outputs)
+        assert SECRET not in str([outputs, stacks.account.objects])
+
+
+class TestEveryScan:
+    def test_alerts_during_a_deploy(self, stacks: ListedStacks) -> None:
+        stacks.alert_on_every_scan()
+        stacks.account.api.stacks["Shop"].set_status("UPDATE_IN_PROGRESS")
+        for _ in range(2):
+            (alert,) = stacks.scan("Shop", "Search")
+            assert (alert["kind"], alert["exitStatus"]) == ("incomplete", 2)
+            assert "deploy" in alert["text"]
+
+    def test_alerts_while_the_stack_stays_deleted(self, stacks: ListedStacks) -> None:
+        stacks.alert_on_every_scan()
+        del stacks.account.api.stacks["Shop"]
+        for change in ("new", "persisting", "persisting"):
+            (alert,) = stacks.scan("Shop")
+            assert (alert["kind"], alert["change"], alert["exitStatus"]) == ("destroyed", change, 1)
+
+    def test_does_not_wait_for_the_author_under_a_rule(self, stacks: ListedStacks) -> None:
+        rule = b'[[ignore]]\npath = "VisibilityTimeout"\ntype = "AWS::SQS::*"\nby = "Tuner"\nreason = "tuned"'
+        stacks.account.objects["ignore.toml"] = b"[alerts]\nevery_scan = true\n" + rule
+        stacks.scan("Shop")
+        stacks.set_timeout("Shop", 45, "Intruder")
+        (alert,) = stacks.scan("Shop", hours=0.1)
+        assert (alert["kind"], "--by" in alert["text"]) == ("drift", False)
 
 
 class TestMissingAuthor:
@@ -487,7 +601,7 @@ def test_twenty_scanners_at_once_lose_no_alert_and_open_one_incident(monkeypatch
 
     stacks.fail(*stacks.names)
     assert list_kinds(concurrent.scan()) == ["account new"]
-    assert len(json.loads(stacks.account.objects[SHARED_RECORD])["failedStacks"]) == 20
+    assert len(json.loads(stacks.account.objects[SHARED_RECORD])["problems"][0]["outage"]["stacks"]) == 20
     assert (concurrent.scan(), len(pager.requests)) == ([], 1)
 
     stacks.fail()

@@ -51,8 +51,7 @@ NEW_TAG: Final = make_update(cause=TAG, changes=TAG_EDIT)
 TAG_END: Final = make_update("ended", ENDED_TAG, changes=TAG_DELETION)
 DELETION: Final = make_update("notice", DESTROYED)
 RULE_CHANGE: Final = make_update("notice", stack=None)
-NO_ROLE: Final = make_update(cause=DRIFT._replace(rule="RoleNotAssumed"))
-OUTAGE: Final = make_update(cause=DRIFT._replace(rule="AwsUnavailable"))
+OUTAGE: Final = make_update(is_in_outage=True)
 INITIAL: Final = make_update(is_from_first_scan=True)
 HELD: Final = make_update(hold=Hold.DEPLOY)
 OPEN: Final = make_update("unchanged")
@@ -83,8 +82,7 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "short-lived stack with drift": ([DELETION, NEW], EMPTY, SHORT_LIVED, "notice new"),
     "short-lived stack that exists": ([NEW_TAG], EMPTY, SHORT_LIVED, "new"),
     "long-lived stack": ([DELETION], EMPTY, RUN, "notice"),
-    "role of an account": ([NO_ROLE], EMPTY, WITH_ACCOUNT, "silent account"),
-    "role without an account record": ([NO_ROLE], EMPTY, RUN, "new"),
+    "outage without an account record": ([OUTAGE], EMPTY, RUN, "new"),
     "outage of an account": ([OUTAGE], EMPTY, WITH_ACCOUNT, "silent account"),
     "outage with every-scan": ([OUTAGE], EMPTY, OUTAGE_ON_EVERY_SCAN, "new"),
     "page of an outage with every-scan": (
@@ -168,7 +166,8 @@ def test_decision(updates: list[Update], sent: SentRecord, situation: Situation,
 
 
 @pytest.mark.parametrize(
-    ("update", "is_open"), [(NO_ROLE, False), (replace(NEW, needs_no_message=True), True)]
+    ("update", "is_open"),
+    [(OUTAGE, False), (replace(OUTAGE, change="changed"), True), (replace(NEW, needs_no_message=True), True)],
 )
 def test_only_the_account_announces_the_end_of_its_outage(update: Update, is_open: bool) -> None:
     (silent,) = decide([update], EMPTY, WITH_ACCOUNT).silent

@@ -402,6 +402,19 @@ def test_edit_in_another_stack_waits_only_if_a_tool_may_have_made_both(
     assert [sender.scan(first), sender.scan(second, stack=B)] == ["alert", outcome]
 
 
+@pytest.mark.parametrize(
+    ("level", "is_grouped", "outcome"),
+    [(LOW, False, "digest"), (HIGH, True, "digest"), (CRITICAL, True, "digest"), (CRITICAL, False, "alert")],
+)
+def test_end_by_a_new_rule(level: SeverityLevel, is_grouped: bool, outcome: str) -> None:
+    sender = Sender(fleet="all", manual_stacks={A})
+    step = replace(PERSON, level=level)
+    if is_grouped:
+        sender.add(step, B)
+    sender.scan(step)
+    assert sender.scan(replace(end("ignored"), level=level), end_note="a rule hides it") == outcome
+
+
 def test_each_owner_gets_the_first_alert() -> None:
     sender = Sender(fleet="all")
     sender.change(B, owner="data")

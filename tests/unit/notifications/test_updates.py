@@ -75,7 +75,7 @@ CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
         "ended DEPLOY",
     ),
     "ignored after its own alert": (make_history(IGNORED, alert=SENT), "ended"),
-    "ignored after a grouped alert": (make_history(IGNORED, alert=GROUPED), "ended covered"),
+    "ignored after a grouped alert": (make_history(IGNORED, alert=GROUPED), "ended"),
     "ignored with an unsent value": (make_history(IGNORED, alert=replace(GROUPED, revision=0)), "ended"),
     "accepted after a grouped alert": (make_history(ACCEPTED, alert=GROUPED), "ended"),
     "destroyed": (make_history(OPEN, alert=SENT, destroyed_at=NOW), "destroyed"),

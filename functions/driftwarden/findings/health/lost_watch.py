@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.exit_codes import has_own_gap, is_incomplete
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.model import Outcome, SeverityLevel
 from driftwarden.findings.model.facts import RUNS_BEFORE_URGENT, Problem
@@ -58,6 +58,7 @@ def _describe_problem(history: FindingHistory, document: ScanReport) -> Problem:
         summary="no resource can be read",
         message=first_gap,
         is_lost_watch=True,
+        is_in_outage=not any(map(has_own_gap, document.resources)),
         since=document.finished_at,
         runs=history.failed_scans,
     )

@@ -14,9 +14,42 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.model.sent import Incident, SentRecord
 from driftwarden.reports.document import Notice
+from driftwarden.reports.records import StoredResource
 
 RUNS_BEFORE_URGENT: Final = 2
 """Watch that is lost for this many consecutive runs is no passing fault."""
+
+
+class AffectedStack(LenientModel):
+    """A stack in an outage.
+
+    Attributes:
+        until: The time until which it counts as affected, or "" if it has recovered.
+        gaps: A hash of each gap that the fault causes. Empty if it stops the whole scan.
+        scanned_at: When its last full scan with the fault ended, or "".
+        failed_scans: See `FindingHistory`.
+    """
+
+    until: Timestamp | Literal[""] = ""
+    gaps: list[str] = Field(default=[])
+    scanned_at: Timestamp | Literal[""] = ""
+    failed_scans: int = 0
+
+
+class Outage(LenientModel):
+    """What one fault does to listed stacks (see `health/outage.py`). All texts are redacted.
+
+    Attributes:
+        stacks: Each stack that it has affected, by `build_stack_path`.
+        announced_at: When it began, or last became news again.
+        example: The error of the scan at that time.
+        resources: The first resources that the same scan did not compare, by the name of their stack.
+    """
+
+    stacks: dict[str, AffectedStack] = Field(default={})
+    announced_at: Timestamp | Literal[""] = ""
+    example: str = ""
+    resources: dict[str, list[StoredResource]] = Field(default={})
 
 
 class Problem(LenientModel):
@@ -29,7 +62,10 @@ class Problem(LenientModel):
         message: The place, the cause and the remedy. It is redacted.
         is_lost_watch: Stacks that were watched are no longer scanned.
         runs: Number of consecutive runs that found it, of which `run` was the last.
-        revision: Increases when it returns, and when its severity rises.
+        revision: Increases when it returns, when its severity rises, and when an outage spreads later.
+        outage: Set for the kind `account`.
+        owner: Set for the copy of an outage that only this owner's topic gets.
+        is_in_outage: It is a stack's problem, and only faults that other stacks can share cause it.
     """
 
     key: str
@@ -43,6 +79,9 @@ class Problem(LenientModel):
     runs: int = 1
     run: str = ""
     revision: int = 1
+    outage: Outage | None = None
+    owner: str = ""
+    is_in_outage: bool = False
 
 
 class FactRecord(VersionedModel):
@@ -114,15 +153,10 @@ class FactRecord(VersionedModel):
 class AccountRecord(FactRecord):
     """What the listed stacks of one role share, or without a role those of one account and region.
 
-    It has their outage as one problem (see `health/outage.py`), and in `sent` their authors below high.
-
-    Attributes:
-        failed_stacks: Each stack that has failed in the open outage, by `build_stack_path`. The value is the
-            time until which it counts as failing, or "" if it has recovered.
+    It has their outages as problems (see `health/outage.py`), and in `sent` their known tools below high.
     """
 
     schema_version: Literal[2] = 2
-    failed_stacks: dict[str, Timestamp | Literal[""]] = Field(default={})
 
 
 def _continue_problem(previous: Problem | None, found: Problem) -> Problem:

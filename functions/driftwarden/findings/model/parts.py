@@ -51,6 +51,9 @@ class ValueDetails:
         variant: Hash of the path and the value without the resource's own names, to compare stacks.
         other_accounts: The first ids of other AWS accounts that only the live value names.
         gaps: For an incomplete scan, a hash of each gap (see `tracking/gaps.py`).
+        faults: For a failed or incomplete scan, the causes that other stacks can share (see `Gap.fault`).
+        shared_gaps: The `gaps` that those faults cause. The others are the stack's own.
+        own_gap_revision: The last revision that added a gap of the stack's own, or 0.
     """
 
     summary: str = ""
@@ -58,6 +61,9 @@ class ValueDetails:
     variant: HexHash = ""
     other_accounts: tuple[str, ...] = ()
     gaps: tuple[HexHash, ...] = ()
+    faults: tuple[str, ...] = ()
+    shared_gaps: tuple[HexHash, ...] = ()
+    own_gap_revision: Count = 0
     grants: Annotated[Grants, Record()] | None = None
 
 

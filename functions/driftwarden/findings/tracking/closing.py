@@ -6,8 +6,6 @@ becomes unknown.
 
 from dataclasses import replace
 
-from driftwarden.core.findings import Suppression
-from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model.finding import (
     END_REASONS,
     FindingEnd,
@@ -60,9 +58,8 @@ def _apply_end(previous: TrackedFinding, end: FindingEnd, evidence: ScanEvidence
     finding = close_finding(previous, end.state, evidence.document.finished_at)
     suppression = get_suppression(evidence, previous, end.state)
 
-    if end.state is FindingState.IGNORED and _needs_no_end_alert(previous, suppression):
-        # Either the operator changed the `undeclared` setting, or the alert about the new rule is enough.
-        # The finding is new again once that is undone.
+    if end.state is FindingState.IGNORED and suppression is None:
+        # The operator changed the `undeclared` setting. The finding is new again once that is undone.
         finding = skip_end_alert(finding)
     elif end.state is FindingState.RESOLVED:
         routine = find_managing_tool_change(evidence, previous)
@@ -74,12 +71,3 @@ def _apply_end(previous: TrackedFinding, end: FindingEnd, evidence: ScanEvidence
 
     closure = Closure(end_note=end.note, remains_live=end.remains_live)
     return replace(finding, suppression=suppression, closure=closure)
-
-
-def _needs_no_end_alert(finding: TrackedFinding, suppression: Suppression | None) -> bool:
-    """Return whether a setting hides the finding, or a rule hides one that was never above low."""
-    if suppression is None:
-        return True
-    if any(edit.rule_roles for edit in finding.revisions.edits):
-        return False  # Someone else's value may still wait for its alert.
-    return all(value.level is SeverityLevel.LOW for value in finding.revisions.values)

@@ -38,7 +38,7 @@ from driftwarden.findings.model.parts import (
     ValueDetails,
 )
 from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value
-from driftwarden.findings.tracking.gaps import hash_gaps
+from driftwarden.findings.tracking.gaps import describe_gaps
 from driftwarden.findings.tracking.grants import hash_grants
 from driftwarden.reports.display import SIDES, sort_findings
 from driftwarden.reports.document import ScanReport
@@ -64,7 +64,12 @@ def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
     if document.error is not None:
         cause = document.error.error_class
         assessment = Assessment(rule=cause, release=__version__)
-        yield create_scan_health(SCAN_FAILURE_ID, live_hash=hash_shown_value(cause), assessment=assessment)
+        value = ValueDetails()
+        if document.error.fault:
+            value = ValueDetails(faults=(document.error.fault,))
+        yield create_scan_health(
+            SCAN_FAILURE_ID, live_hash=hash_shown_value(cause), assessment=assessment, value=value
+        )
         return
 
     if incomplete := list(filter(is_incomplete, document.resources)):
@@ -72,7 +77,7 @@ def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
         yield create_scan_health(
             COVERAGE_GAP_ID,
             live_hash=causes_hash,
-            value=ValueDetails(variant=causes_hash, gaps=hash_gaps(document.resources)),
+            value=replace(describe_gaps(incomplete), variant=causes_hash),
             assessment=Assessment(release=__version__),
         )
 

@@ -2,31 +2,39 @@
 
 One finding stands for all gaps of a stack that the user can clear. A finding alerts again when its hash
 changes, so this one gets a new hash only if a gap is added. For example, a denied read of a bucket's policy
-is news even if the read of its analytics was denied before.
+is news even if the read of its analytics was denied before. So is a gap that a fault of many stacks no longer
+explains, because an intruder may have locked the scanner out meanwhile.
 """
 
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.core.exit_codes import is_incomplete
-from driftwarden.core.findings import ResourceResult
+from driftwarden.core.exit_codes import list_open_gaps
+from driftwarden.core.findings import Gap, ResourceResult
 from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.parts import ValueDetails
 from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.reports.document import ScanReport
 
 _HASH_LENGTH: Final = 12
-_WHOLE_RESOURCE: Final = ()
 
 
-def hash_gaps(resources: Iterable[ResourceResult]) -> tuple[str, ...]:
-    """Return a hash for each path, or whole resource, that makes a scan incomplete."""
-    hashes = set()
-    for resource in filter(is_incomplete, resources):
-        paths = [gap.path for gap in resource.gaps if gap.fixable and not gap.acknowledged_by]
-        for path in paths or [_WHOLE_RESOURCE]:
-            hashes.add(hash_shown_value([resource.logical_id, *path])[:_HASH_LENGTH])
-    return tuple(sorted(hashes))
+def hash_gap(resource: ResourceResult, gap: Gap) -> str:
+    """Identify a gap within its stack."""
+    return hash_shown_value([resource.logical_id, *gap.path])[:_HASH_LENGTH]
+
+
+def describe_gaps(resources: Iterable[ResourceResult]) -> ValueDetails:
+    """Return the hashes and the faults of the paths, or whole resources, that make a scan incomplete."""
+    faults = {
+        hash_gap(resource, gap): gap.fault for resource in resources for gap in list_open_gaps(resource)
+    }
+    return ValueDetails(
+        gaps=tuple(sorted(faults)),
+        faults=tuple(sorted(set(faults.values()) - {""})),
+        shared_gaps=tuple(sorted(gap for gap, fault in faults.items() if fault)),
+    )
 
 
 def follow_gaps(
@@ -42,15 +50,16 @@ def follow_gaps(
     Returns:
         None if a partial scan adds nothing to the open finding.
     """
+    has_new_own_gap = not _get_own_gaps(found).issubset(_get_own_gaps(previous))
+    revision = _find_own_gap_revision(previous, has_new_own_gap=has_new_own_gap)
+    found = replace(found, value=replace(found.value, own_gap_revision=revision))
     if previous is None or not previous.is_open:
         return found
-    has_new_gap = not set(found.value.gaps).issubset(previous.value.gaps)
+    has_new_gap = has_new_own_gap or not set(found.value.gaps).issubset(previous.value.gaps)
     if document.is_partial:
         if not has_new_gap:
             return None
-        # A partial scan cannot show that the gaps of other resources have closed, so they are kept.
-        all_gaps = tuple(sorted({*previous.value.gaps, *found.value.gaps}))
-        found = replace(found, value=replace(found.value, gaps=all_gaps))
+        found = _keep_earlier_gaps(previous, found)
 
     # Alerts describe the last confirmed value, so keeping its hash prevents another alert.
     confirmed = previous.revisions.current
@@ -60,7 +69,33 @@ def follow_gaps(
         return replace(found, live_hash=confirmed.live_hash)
     if document.during_deployment:
         # The new gaps may end with the deploy, so the next scan compares with the earlier ones.
-        value = replace(found.value, gaps=previous.value.gaps)
+        value = replace(found.value, gaps=previous.value.gaps, shared_gaps=previous.value.shared_gaps)
         return replace(found, live_hash=hash_shown_value(found.value.gaps), value=value)
     # The earlier hash is included, so that a gap which was cleared is news when it returns.
     return replace(found, live_hash=hash_shown_value([confirmed.live_hash, found.value.gaps]))
+
+
+def _get_own_gaps(finding: TrackedFinding | None) -> set[str]:
+    if finding is None or not finding.is_open:
+        return set()
+    return set(finding.value.gaps).difference(finding.value.shared_gaps)
+
+
+def _find_own_gap_revision(previous: TrackedFinding | None, *, has_new_own_gap: bool) -> int:
+    if previous is None:
+        return int(has_new_own_gap)
+    if has_new_own_gap:
+        return previous.revisions.number + 1
+    return previous.value.own_gap_revision
+
+
+def _keep_earlier_gaps(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
+    """A partial scan cannot show that the gaps of other resources have closed."""
+    gaps = {*previous.value.gaps, *found.value.gaps}
+    value = replace(
+        found.value,
+        gaps=tuple(sorted(gaps)),
+        faults=tuple(sorted({*previous.value.faults, *found.value.faults})),
+        shared_gaps=tuple(sorted(gaps - _get_own_gaps(previous) - _get_own_gaps(found))),
+    )
+    return replace(found, value=value)

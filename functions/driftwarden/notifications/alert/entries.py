@@ -97,6 +97,7 @@ class EntryBuilder:
         list_name = _get_list_name(update)
         if list_name == "problems":
             lists.problems.append(self._build_notice(update))
+            lists.not_compared += _list_outage_gaps(update)
             return
         if isinstance(update.item, Notice):
             lists.notices.append(self._build_notice(update))
@@ -240,6 +241,16 @@ def _add_gaps(lists: EntryLists, scan: StackScan, limit: int) -> None:
     due = {resource.logical_id for resource in scan.incomplete_resources}
     others = [resource for resource in scan.report.uncompared if resource.logical_id not in due]
     lists.not_compared += map(_describe_gap, others[: limit - len(lists.not_compared)])
+
+
+def _list_outage_gaps(update: Update) -> list[AlertGap]:
+    if not isinstance(update.item, Problem) or update.item.outage is None:
+        return []
+    gaps: list[AlertGap] = []
+    for stack, resources in update.item.outage.resources.items():
+        fields = {"stack": shorten_middle(stack, MAX_NAME_LENGTH), "update": "incomplete"}
+        gaps += (_describe_gap(resource).model_copy(update=fields) for resource in resources)
+    return gaps
 
 
 def _describe_gap(resource: ResourceResult) -> AlertGap:

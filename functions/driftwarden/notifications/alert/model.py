@@ -129,6 +129,7 @@ class AlertNotice(AlertEntry):
 class AlertGap(JsonModel):
     """A resource that was not fully compared. It has `update` if the alert is about it."""
 
+    stack: _Name = Field(default="", description="Set in the alert about an outage.")
     logical_id: _Text
     type: _Text
     construct_path: _Text = ""

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
-from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.exit_codes import has_own_gap, is_incomplete
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
@@ -183,5 +183,7 @@ class Outline:
             if finding.logical_id != COVERAGE_GAP_ID:
                 continue
             if report := self.loader.load_report(stack, finding):
-                return list(filter(is_incomplete, report.stored.document.uncompared))
+                incomplete = filter(is_incomplete, report.stored.document.uncompared)
+                # A lasting outage must not push a possible lock-out off the list.
+                return sorted(incomplete, key=has_own_gap, reverse=True)
         return []

@@ -121,7 +121,7 @@ class Digest:
 
     def select_problems(self, *, is_weekly: bool) -> list[ProblemGroup]:
         """List the problems that are due, lost watch first."""
-        return group_problems(problem for problem in self.problems if is_weekly or problem.is_lost_watch)
+        return group_problems(problem for problem in self.problems if is_weekly or problem.is_daily)
 
     def select_lines(self, *, is_weekly: bool) -> list[Line]:
         """List the lines that are due, by section and then by severity."""

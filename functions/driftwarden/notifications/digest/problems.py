@@ -1,4 +1,4 @@
-"""Groups the open problems for a digest, without I/O. It lists lost watch daily, and the others weekly."""
+"""Groups the open problems for a digest, without I/O."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.facts import FactRecord
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID
 from driftwarden.findings.model.history import FindingHistory, LastScan
+from driftwarden.findings.model.parts import ValueDetails
 
 
 class OpenProblem(NamedTuple):
@@ -22,6 +23,7 @@ class OpenProblem(NamedTuple):
         kind: The `kind` of an alert about it.
         cause: Separates the problems of one summary, such as the class of a scan's error.
         stack: None for a problem of a fleet.
+        is_outage: It is a listed stack's part of an outage that leaves resources uncompared.
     """
 
     kind: str
@@ -32,6 +34,12 @@ class OpenProblem(NamedTuple):
     is_lost_watch: bool
     since: str
     stack: StackId | None
+    is_outage: bool = False
+
+    @property
+    def is_daily(self) -> bool:
+        """Whether each digest lists it, and not only the weekly one."""
+        return self.is_lost_watch or self.is_outage
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +62,9 @@ class ProblemGroup:
         return f"{text} {problem.message}".rstrip()
 
 
-def iter_open_problems(record: FactRecord, stack: StackId | None) -> Iterator[OpenProblem]:
+def iter_open_problems(
+    record: FactRecord, stack: StackId | None, *, is_listed: bool
+) -> Iterator[OpenProblem]:
     """Yield the open problems of a stack's history, or of a fleet's record if `stack` is None."""
     for problem in record.problems:
         if not problem.ended_at:
@@ -69,7 +79,7 @@ def iter_open_problems(record: FactRecord, stack: StackId | None) -> Iterator[Op
                 stack=stack,
             )
     if isinstance(record, FindingHistory):
-        yield from _iter_scan_problems(record, stack)
+        yield from _iter_scan_problems(record, stack, is_listed=is_listed)
 
 
 def group_problems(problems: Iterable[OpenProblem]) -> list[ProblemGroup]:
@@ -82,7 +92,9 @@ def group_problems(problems: Iterable[OpenProblem]) -> list[ProblemGroup]:
     return sorted(groups, key=lambda group: (not group.oldest.is_lost_watch, group.oldest.severity.rank))
 
 
-def _iter_scan_problems(history: FindingHistory, stack: StackId | None) -> Iterator[OpenProblem]:
+def _iter_scan_problems(
+    history: FindingHistory, stack: StackId | None, *, is_listed: bool
+) -> Iterator[OpenProblem]:
     last_scan = history.last_scan or LastScan()
     for finding in history.open_findings:
         if not (finding.is_scan_health and finding.is_confirmed):
@@ -92,7 +104,7 @@ def _iter_scan_problems(history: FindingHistory, stack: StackId | None) -> Itera
         if finding.logical_id == SCAN_FAILURE_ID:
             kind = "failed"
             message = last_scan.problem
-        yield OpenProblem(
+        problem = OpenProblem(
             kind=kind,
             severity=finding.level,
             summary=finding.description,
@@ -102,6 +114,22 @@ def _iter_scan_problems(history: FindingHistory, stack: StackId | None) -> Itera
             since=finding.timeline.first_seen,
             stack=stack,
         )
+        if is_listed and finding.value.shared_gaps:
+            yield from _split_by_fault(problem, finding.value)
+        else:
+            yield problem
+
+
+def _split_by_fault(problem: OpenProblem, value: ValueDetails) -> Iterator[OpenProblem]:
+    """Yield a problem for each outage of an incomplete scan, and one for any gaps of the stack's own."""
+    has_own_gaps = value.gaps != value.shared_gaps
+    if has_own_gaps or len(value.faults) > 1:
+        # The stack's first gap may have another cause.
+        problem = problem._replace(message="`driftwarden status --verbose` lists the resources.")
+    for fault in value.faults:
+        yield problem._replace(summary=fault, is_outage=True)
+    if has_own_gaps:
+        yield problem
 
 
 def _get_group_key(problem: OpenProblem) -> object:

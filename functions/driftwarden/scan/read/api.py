@@ -159,7 +159,13 @@ def _add_defined_children(result: ReadResult, context: ReadContext) -> ReadResul
     try:
         children = ChildReadContext(parent_type, context, result.properties).read_defined_children()
     except ReadError as error:
-        return ReadFailure(reason=str(error), operation=error.operation, code=error.code, action=error.action)
+        return ReadFailure(
+            reason=str(error),
+            operation=error.operation,
+            code=error.code,
+            action=error.action,
+            fault=error.fault,
+        )
     return LiveResource({**result.properties, **children}, result.policy_copies)
 
 

@@ -33,8 +33,10 @@ def read_attribute(access: ReadAccess, record: ResourceState, name: str) -> Any:
     result = run_read(ReadContext(reader, replace(record, cdkd_capture={}), access, siblings={}))
     if isinstance(result, DeletedResource):
         raise ResourceMissing(f"{record.logical_id} was deleted")
+    if isinstance(result, ReadFailure):
+        raise ValueUnavailable(result.reason, fixable=True, fault=result.fault)
     if not isinstance(result, LiveResource):
-        raise ValueUnavailable(result.reason, fixable=isinstance(result, ReadFailure))
+        raise ValueUnavailable(result.reason)
 
     value = get_path(result.properties, path)
     if value is ABSENT:

@@ -25,6 +25,7 @@ from driftwarden.aws.error_codes import (
     get_error_code,
     get_error_message,
 )
+from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.aws.validation.checks import EMPTY_BODY
@@ -186,8 +187,13 @@ def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceS
         )
     # Such a response was already retried, so the endpoint has nothing else to return.
     is_permanent = isinstance(error, MalformedResponseError) and error.defect == EMPTY_BODY
+    fault = find_fault(error, operation.partition(":")[0])
     return ReadError(
-        f"{operation} {detail}.", operation=operation, code=type(error).__name__, is_permanent=is_permanent
+        f"{operation} {detail}.",
+        operation=operation,
+        code=type(error).__name__,
+        is_permanent=is_permanent,
+        fault=fault,
     )
 
 
@@ -203,10 +209,15 @@ def wrap_client_error(
 
     # Cloud Control reports some denials of its handlers under other error codes.
     denied = find_denied_action(message)
+    fault = find_fault(error, service)
     if code not in ACCESS_DENIED_CODES and not denied:
         is_permanent = _is_permanent(error, code)
         return ReadError(
-            f"{summary}. Run the scan again.", operation=operation, code=code, is_permanent=is_permanent
+            f"{summary}. Run the scan again.",
+            operation=operation,
+            code=code,
+            is_permanent=is_permanent,
+            fault=fault,
         )
 
     action = declared.action or get_iam_action(service, declared.operation)
@@ -217,7 +228,12 @@ def wrap_client_error(
             needed_actions = schema.read_actions
     advice = advise_on_denied_read(needed_actions, message)
     return ReadError(
-        f"{summary}. {advice}.", operation=operation, code=code, action=denied or action, is_permanent=True
+        f"{summary}. {advice}.",
+        operation=operation,
+        code=code,
+        action=denied or action,
+        is_permanent=True,
+        fault=fault,
     )
 
 

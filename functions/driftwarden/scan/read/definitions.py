@@ -12,6 +12,7 @@ from urllib3.exceptions import HTTPError
 
 from driftwarden.aws.denials import find_denied_action, format_config_advice, format_key_advice
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
+from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.core.errors import ConfigurationError, ValueUnavailable
 from driftwarden.core.installation import join_advice
@@ -55,7 +56,7 @@ def download_definition(access: ReadAccess, location: Mapping[str, str], deploye
     except (BotoCoreError, HTTPError) as error:
         log_failure("s3:GetObject", error)
         reason = f"the download failed ({type(error).__name__}); run the scan again"
-        raise ValueUnavailable(reason, fixable=True) from error
+        raise ValueUnavailable(reason, fixable=True, fault=find_fault(error, "s3")) from error
 
 
 def _may_have_changed(
@@ -88,4 +89,6 @@ def _explain_error(error: ClientError, bucket: str) -> ValueUnavailable:
         advice = join_advice("allow it on the bucket", format_config_advice("asset_buckets", [bucket]))
     else:
         advice = "run the scan again"
-    return ValueUnavailable(f"s3:GetObject failed with {code}; {advice}", fixable=True)
+    return ValueUnavailable(
+        f"s3:GetObject failed with {code}; {advice}", fixable=True, fault=find_fault(error, "s3")
+    )

@@ -62,7 +62,13 @@ def read_declared_type(context: ReadContext) -> ReadResult:
     except EmptyResponseError as empty:
         return ReadFailure(reason=str(empty), operation=empty.operation, code=empty.code, empty_response=True)
     except ReadError as error:
-        return ReadFailure(reason=str(error), operation=error.operation, code=error.code, action=error.action)
+        return ReadFailure(
+            reason=str(error),
+            operation=error.operation,
+            code=error.code,
+            action=error.action,
+            fault=error.fault,
+        )
 
 
 def refresh_main_response(context: ReadContext) -> None:

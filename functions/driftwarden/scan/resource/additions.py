@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from driftwarden.core.difference import Difference
+from driftwarden.core.errors import ReadError
 from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, Path
@@ -55,7 +56,7 @@ class ScannedChildren:
     additions: dict[Path, Addition] = field(default_factory=dict)
     declared: dict[str, list[Any]] = field(default_factory=dict)
     foreign: list[Difference] = field(default_factory=list)
-    failures: dict[str, str] = field(default_factory=dict)
+    failures: dict[str, ReadError] = field(default_factory=dict)
     gaps: list[Gap] = field(default_factory=list)
     abridged: set[str] = field(default_factory=set)
 

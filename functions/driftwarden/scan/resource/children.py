@@ -142,7 +142,10 @@ def _find_duplicates(children: ScannedChildren, collections: Sequence[ChildColle
 
 def _add_gaps(children: ScannedChildren, resource: ResourceResult) -> ResourceResult:
     """Return the parent's result with the collections that were not compared."""
-    unlisted = [Gap(path=(name,), cause=GapCause.UNLISTED, fixable=True) for name in children.failures]
+    unlisted = [
+        Gap(path=(name,), cause=GapCause.UNLISTED, fixable=True, fault=error.fault)
+        for name, error in children.failures.items()
+    ]
     resource = replace(resource, gaps=(*resource.gaps, *children.gaps, *unlisted))
     if not children.failures:
         return resource
@@ -183,12 +186,12 @@ class _CollectionScan:
             if collection.is_optional and error.is_permanent:
                 self._add_unreturned_gap(str(error))
             else:
-                found.failures[collection.name] = str(error)
+                found.failures[collection.name] = error
         except (AttributeError, LookupError, TypeError, ValueError) as error:
             summary = log_internal_error(
                 log, f"listing {collection.name} of {found.read.record.logical_id} failed", error
             )
-            found.failures[collection.name] = (
+            found.failures[collection.name] = ReadError(
                 f"unexpected response ({summary}); report a bug if this persists."
             )
 
@@ -322,7 +325,7 @@ class _CollectionScan:
                 return child
             return {**child, **self._collection.describe(child, self._found.read)}
         except ReadError as error:
-            self._found.failures[self._collection.name] = str(error)
+            self._found.failures[self._collection.name] = error
             return None
 
     def _classify(self, child: Child) -> Severity:

@@ -22,6 +22,7 @@ from urllib3.exceptions import HTTPError
 
 from driftwarden.aws.denials import format_config_advice
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.compare.coverage import WRITE_ONLY_REASON
 from driftwarden.compare.rules.explain import PathDecision, Verdict
@@ -203,13 +204,19 @@ def _replace_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceSc
 def _build_gap(error: Exception, record: ResourceState, check: CodeCheck, *, is_watched: bool) -> Gap:
     """No setting can open a vendor's bucket, so a denial is accepted if a snapshot watches the code."""
     reason = f"compared only with the snapshot of an earlier scan, if any, because {_describe_gap(error)}"
+    fault = find_fault(error, "the download of code")
     if not _is_denied_asset(error):
-        return Gap(path=_CODE_PATH, reason=reason, fixable=_can_retry(error))
+        return Gap(path=_CODE_PATH, reason=reason, fixable=_can_retry(error), fault=fault)
     bucket = record.properties["Code"]["S3Bucket"]
     advice = f"allow s3:GetObject on {bucket}; {format_config_advice('asset_buckets', [bucket])}"
     if is_watched and check.was_modified:
         advice = _MODIFIED_REASON + advice
-    return Gap(path=_CODE_PATH, reason=f"{reason}; {advice}", fixable=check.was_modified or not is_watched)
+    return Gap(
+        path=_CODE_PATH,
+        reason=f"{reason}; {advice}",
+        fixable=check.was_modified or not is_watched,
+        fault=fault,
+    )
 
 
 def _is_denied_asset(error: Exception) -> bool:

@@ -158,8 +158,9 @@ class _Expander:
             if self._unknown:
                 reason += f"; {self._unknown[0].reason}"
             is_fixable = error.fixable or any(value.fixable for value in self._unknown)
+            fault = error.fault
 
-        self.gaps = [Gap(path=(self.source,), reason=reason, fixable=is_fixable)]
+        self.gaps = [Gap(path=(self.source,), reason=reason, fixable=is_fixable, fault=fault)]
         cause = f"it depends on {self.source}"
         for name in (*expansion.children, *expansion.collections):
             self.add_gap((name,), cause)

@@ -12,6 +12,7 @@ from typing import Any, Final
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
@@ -49,7 +50,7 @@ def check_foreign_policies(
                 "that needs iam:GetPolicy and iam:GetPolicyVersion"
             )
             checked.append(item)
-            gaps.append(Gap(path=item.path, reason=reason, fixable=True))
+            gaps.append(Gap(path=item.path, reason=reason, fixable=True, fault=find_fault(error, "iam")))
     return checked, gaps
 
 

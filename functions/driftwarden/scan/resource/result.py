@@ -165,7 +165,7 @@ def describe_internal_error(record: ResourceState, error: Exception) -> Resource
 
 
 def build_uncompared_result(
-    record: ResourceState, why: Outcome | NotComparedCause, reason: str = ""
+    record: ResourceState, why: Outcome | NotComparedCause, reason: str = "", fault: str = ""
 ) -> ResourceScanResult:
     """Return the result for a resource whose properties were not compared. A cause means NOT_COMPARED."""
     if isinstance(why, Outcome):
@@ -180,5 +180,6 @@ def build_uncompared_result(
         outcome=outcome,
         cause=cause,
         reason=reason,
+        fault=fault,
     )
     return ResourceScanResult(record=record, resource=resource)

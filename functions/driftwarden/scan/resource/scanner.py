@@ -174,7 +174,7 @@ class ResourceScanner:
         if error := record.id_error:
             reason = f"the resource cannot be located: {error.reason}"
             if error.fixable:
-                return build_uncompared_result(record, NotComparedCause.READ_FAILED, reason)
+                return build_uncompared_result(record, NotComparedCause.READ_FAILED, reason, error.fault)
             return build_uncompared_result(record, error.cause, reason)
         if record.resource_type == NESTED_STACK_TYPE:
             return build_uncompared_result(record, Outcome.SKIPPED, "a nested stack has its own report")
@@ -409,7 +409,7 @@ def _summarize_coverage(
 
 def _describe_failed_read(record: ResourceState, failure: ReadFailure) -> ResourceScanResult:
     """Return the result for a resource that could not be read."""
-    result = build_uncompared_result(record, NotComparedCause.READ_FAILED, failure.reason)
+    result = build_uncompared_result(record, NotComparedCause.READ_FAILED, failure.reason, failure.fault)
     if is_withheld_read(failure, record.resource_type):
         whole_resource = ()
         return replace(result, resource=replace(result.resource, withheld_paths=(whole_resource,)))

@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from driftwarden.aws.data_actions import is_data_action
 from driftwarden.aws.denials import find_denied_action
+from driftwarden.core.errors import ReadError
 from driftwarden.core.findings import WITHHELD_BY, Gap, RedactedResource, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import UNKNOWN, Path, Properties, ReadFailure
@@ -22,19 +23,19 @@ from driftwarden.scan.read.context import ReadContext
 
 def list_denied_gaps(live: Properties, context: ReadContext) -> list[Gap]:
     """Return a fixable gap for each value whose request failed, or that AWS replaced with an error."""
-    reasons = {path: str(error) for path, error in context.failures.items()}
+    errors = dict(context.failures)
     for name, error in sorted(context.optional_failures.items()):
         if not error.is_permanent:
-            reasons[(name,)] = str(error)
+            errors[(name,)] = error
 
     # UNKNOWN matches any value, so a reader that gives no reason for it must not make it look clean.
-    explained = [*reasons, *context.unmodeled_paths, *((name,) for name in context.optional_failures)]
+    explained = [*errors, *context.unmodeled_paths, *((name,) for name in context.optional_failures)]
     for path, leaf in iter_leaves(live):
         if leaf is UNKNOWN and int not in map(type, path) and not is_within(path, explained):
-            reasons[path] = "AWS did not return the value. Run the scan again."
+            errors[path] = ReadError("AWS did not return the value. Run the scan again.")
     return [
-        Gap(path=path, reason=f"{format_path(path)} not compared: {reason}", fixable=True)
-        for path, reason in reasons.items()
+        Gap(path=path, reason=f"{format_path(path)} not compared: {error}", fixable=True, fault=error.fault)
+        for path, error in errors.items()
     ]
 
 

@@ -20,6 +20,7 @@ from driftwarden.aws.denials import (
     format_key_advice,
 )
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
+from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.installation import join_advice
@@ -98,11 +99,13 @@ class UnresolvedReference:
     """A reference that could not be resolved. `reason` is user-facing and contains no secret.
 
     `is_unavailable` means that its value is denied or deleted, so another scan cannot read it either.
+    For `fault`, see `Gap`.
     """
 
     cause: NotComparedCause = NotComparedCause.REFUSED
     reason: str
     is_unavailable: bool = False
+    fault: str = ""
 
 
 Resolution: TypeAlias = ResolvedReference | UnresolvedReference
@@ -216,11 +219,14 @@ def _fetch_one(clients: Clients, source: SecretSource) -> Resolution:
         code = get_error_code(error)
         reason = _describe_error(source, code, get_error_message(error))
         is_unavailable = code in ACCESS_DENIED_CODES or code in _NOT_FOUND_CODES
-        return UnresolvedReference(reason=reason, is_unavailable=is_unavailable)
+        return UnresolvedReference(
+            reason=reason, is_unavailable=is_unavailable, fault=find_fault(error, source.service)
+        )
     except BotoCoreError as error:
         return UnresolvedReference(
             reason=f"could not be read in {source.region} ({type(error).__name__}): check network and "
-            "credentials, then scan again"
+            "credentials, then scan again",
+            fault=find_fault(error, source.service),
         )
 
 

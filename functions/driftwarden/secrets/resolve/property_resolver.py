@@ -254,7 +254,7 @@ class UnresolvedValues:
         """Record the template's unknown values."""
         for value in values:
             reason = f"{format_path(value.path)}: {value.reason}"
-            self.add(UnresolvedReference(cause=value.cause, reason=reason), value.path)
+            self.add(UnresolvedReference(cause=value.cause, reason=reason, fault=value.fault), value.path)
 
     def add(self, problem: UnresolvedReference, path: Path) -> None:
         """Record why a path cannot be compared, unless nobody can edit its value.
@@ -267,7 +267,7 @@ class UnresolvedValues:
         fixable = problem.cause is NotComparedCause.REFUSED
         if fixable or path not in self.gaps:
             reason = problem.reason.removeprefix(f"{format_path(path)}: ")
-            self.gaps[path] = Gap(path=path, reason=reason, fixable=fixable)
+            self.gaps[path] = Gap(path=path, reason=reason, fixable=fixable, fault=problem.fault)
         if fixable:
             self.unavailable[path] = problem.is_unavailable and self.unavailable.get(path, True)
 

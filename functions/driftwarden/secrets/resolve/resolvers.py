@@ -183,7 +183,7 @@ class LiveResolver:
             future = self._fetches[source]
         fetched = future.result()[source]
         if isinstance(fetched, UnresolvedReference):
-            return replace(build_refusal(reference, fetched.reason), is_unavailable=fetched.is_unavailable)
+            return replace(fetched, reason=build_refusal(reference, fetched.reason).reason)
         if fetched.secret:
             self.redactor.add(fetched.text, get_name_hint(reference))
         if resolved_at and fetched.modified_at and fetched.modified_at > resolved_at:

@@ -9,6 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
+from driftwarden.aws.errors import find_fault
 from driftwarden.core.errors import StateError, StateNotFound
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import map_leaves
@@ -182,7 +183,8 @@ class StackLoader(Lookups):
         try:
             yield
         except StateError as error:
-            raise ValueUnavailable(str(error).rstrip("."), fixable=True) from error
+            fault = find_fault(error, "cloudformation")
+            raise ValueUnavailable(str(error).rstrip("."), fixable=True, fault=fault) from error
 
     def _get_child(self, record: ResourceState) -> StackLoader:
         name = record.logical_id

@@ -168,7 +168,10 @@ class ResourceIdentity:
         except ResourceMissing:
             return replace(record, is_missing=True)
         except ValueUnavailable as cause:
-            return replace(record, id_error=UnknownValue(path=(), reason=str(cause), fixable=cause.fixable))
+            return replace(
+                record,
+                id_error=UnknownValue(path=(), reason=str(cause), fixable=cause.fixable, fault=cause.fault),
+            )
         return replace(record, id_verified=self._is_reader_id_certain(uses_declared_pattern))
 
     def _declares_cloud_control_property(self) -> bool:
@@ -268,7 +271,9 @@ class ResourceIdentity:
         else:
             record = self.locate()
         if record.id_error:
-            raise ValueUnavailable(record.id_error.reason, fixable=record.id_error.fixable)
+            raise ValueUnavailable(
+                record.id_error.reason, fixable=record.id_error.fixable, fault=record.id_error.fault
+            )
         return record
 
 

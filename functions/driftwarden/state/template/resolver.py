@@ -95,7 +95,10 @@ class TemplateResolver:
         declaration = self._template.resources[logical_id]
         if not isinstance(values, Mapping):
             error = self.evaluator.reasons.explain(values)
-            return replace(record, id_error=UnknownValue(path=(), reason=str(error), fixable=error.fixable))
+            return replace(
+                record,
+                id_error=UnknownValue(path=(), reason=str(error), fixable=error.fixable, fault=error.fault),
+            )
 
         paths = PathCollector(self.evaluator.reasons)
         depends_on = iter_strings(declaration.get("DependsOn"))

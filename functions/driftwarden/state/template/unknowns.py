@@ -102,7 +102,9 @@ class UnknownReasons:
 
     def _set_reason(self, token: str, error: ValueUnavailable) -> None:
         name = token.removeprefix(UNKNOWN_PREFIX).removesuffix("}}")
-        self._errors[token] = ValueUnavailable(f"{name} is unknown: {error}", fixable=error.fixable)
+        self._errors[token] = ValueUnavailable(
+            f"{name} is unknown: {error}", fixable=error.fixable, fault=error.fault
+        )
 
     def explain(self, value: Any) -> ValueUnavailable:
         """Return the reason for one of a value's tokens, preferring one that the user can fix."""
@@ -135,7 +137,13 @@ class PathCollector:
             error = self.reasons.explain(value)
             is_whole = not UNKNOWN_PATTERN.sub("", value)
             self.unknown.append(
-                UnknownValue(path=path, reason=str(error), fixable=error.fixable, may_be_list=is_whole)
+                UnknownValue(
+                    path=path,
+                    reason=str(error),
+                    fixable=error.fixable,
+                    fault=error.fault,
+                    may_be_list=is_whole,
+                )
             )
         if has_secret(value):
             self.secret.append(path)

@@ -195,7 +195,7 @@ def test_value_of_a_returned_resource(proof: FindingEnd | None, remains_live: bo
     "finding, scan, proof, is_announced",
     {
         "rule": (OPEN, IGNORED, None, True),
-        "rule for a low value": (make_finding(LOW), IGNORED, None, False),
+        "rule for a low value": (make_finding(LOW), IGNORED, None, True),
         "setting": (OPEN, CLEAN, FindingEnd(FindingState.IGNORED), False),
         "low value undone": (make_finding(LOW), CLEAN, RESOLVED, True),
         "replaced by a routine value": (OPEN, ROUTINE, None, True),

@@ -134,6 +134,7 @@ def _explain_alerts(
         role_arn = target.role_arn
     account = locate_account_record(watched.reports, history.stack_id, role_arn).load().record
     sent = add_shared_authors(history.sent, account.sent)
+    situation = replace(situation, has_account_record=True)
     # The scanner of a listed stack delivers right after each scan.
     return explain_alerts(history, sent, situation, has_failed=deployment is not None)
 

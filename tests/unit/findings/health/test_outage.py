@@ -1,0 +1,99 @@
+"""When an outage is news, and when it ends. Each row is a sequence of hourly scans."""
+
+from __future__ import annotations
+
+import json
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from driftwarden.core.findings import ResourceResult
+from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.model import Outcome
+from driftwarden.findings.health.outage import OutageTracker
+from driftwarden.findings.model.facts import AccountRecord
+from driftwarden.reports.document import ScanFailure, ScannerInfo, ScanReport
+
+START = "2026-03-01T00:00:00Z"
+DENIED = "sqs is denied by a permissions boundary"
+DOWN = "sqs is unavailable"
+Scan = dict[str, Any]
+
+
+def unread(fault: str, *names: str) -> Scan:
+    resources = [
+        ResourceResult(logical_id=name, resource_type="Queue", outcome=Outcome.NOT_COMPARED, fault=fault)
+        for name in names
+    ]
+    return {"resources": resources}
+
+
+def failed(fault: str) -> Scan:
+    return {"error": ScanFailure.model_validate({"class": "StateError", "message": "No.", "fault": fault})}
+
+
+def apply(record: AccountRecord, scans: list[Scan]) -> AccountRecord:
+    for hour, scan in enumerate(scans):
+        fields: Scan = {"account": "111122223333", "region": "us-east-1", "stack": "Shop", "resources": []}
+        document = ScanReport.model_construct(
+            finished_at=shift_timestamp(START, timedelta(hours=hour)),
+            scanner=ScannerInfo(interval_minutes=75),
+            **(fields | scan),
+        )
+        record = OutageTracker(document, failed_scans=0, role_arn=None, owner="").track(record)
+        record = AccountRecord.parse(record.to_json_bytes())
+    return record
+
+
+ONE = unread(DENIED, "A")
+BOTH = unread(DENIED, "A", "B")
+BLOG: Scan = {"stack": "Blog"}
+PARTIAL: Scan = {"scanned_resources": ["A"]}
+CASES: dict[str, tuple[list[Scan], list[int]]] = {
+    "lasts": (5 * [ONE], [1]),
+    "own gap": ([unread("", "A")], []),
+    "ends": ([ONE, {}], []),
+    "returns": ([ONE, {}, ONE], [2]),
+    "another stack joins": ([ONE, ONE | BLOG], [1]),
+    "another stack joins late": ([ONE, ONE, ONE, ONE | BLOG], [2]),
+    "another error": ([ONE, unread(DOWN, "A") | BLOG], [1, 1]),
+    "denial spreads in two stacks": ([ONE, ONE | BLOG, BOTH, BOTH | BLOG], [2]),
+    "server errors spread": ([unread(DOWN, "A"), unread(DOWN, "B")], [1]),
+    "server errors spread late": ([*3 * [unread(DOWN, "A")], unread(DOWN, "B")], [2]),
+    "partial scan keeps the gaps": ([BOTH, ONE | PARTIAL, PARTIAL, BOTH], [1]),
+    "partial scan came first": ([ONE | PARTIAL, BOTH], [1]),
+    "failed scans end no gap": ([ONE, *4 * [failed("")]], [1]),
+    "deleted stack": ([ONE, failed("") | {"destroyed": True}], []),
+    "failures alternate": (2 * [failed(DOWN), failed(DENIED)], [1, 1]),
+    "own failure follows": ([failed(DOWN), failed("")], []),
+}
+
+
+@pytest.mark.parametrize(("scans", "revisions"), CASES.values(), ids=CASES)
+def test_revisions_of_the_open_outages(scans: list[Scan], revisions: list[int]) -> None:
+    problems = apply(AccountRecord(), scans).problems
+    assert [problem.revision for problem in problems if not problem.ended_at] == revisions
+
+
+def test_later_alert_names_the_new_resource() -> None:
+    (problem,) = apply(AccountRecord(), [ONE, BOTH]).problems
+    assert "Not fully compared in Shop: B." in problem.message
+
+
+def test_outage_of_an_earlier_release_ends() -> None:
+    problem = {
+        "key": "k",
+        "kind": "account",
+        "severity": "high",
+        "summary": "",
+        "message": "",
+        "since": START,
+    }
+    stored = {
+        "schemaVersion": 2,
+        "problems": [problem],
+        "failedStacks": {"111122223333/us-east-1/Shop": START},
+    }
+    (ended,) = apply(AccountRecord.parse(json.dumps(stored).encode()), [{}]).problems
+    assert (ended.ended_at, ended.message) == (START, "It affected listed stacks.")
