@@ -18,6 +18,8 @@ LOCK := .venv/bin/uv pip compile --quiet --universal --python-version 3.11 --gen
 # The fast tests use each core. The others get four workers even on two cores, because the emulator tests wait.
 JOBS ?= $(if $(filter test,$@),logical --maxprocesses=4,4)
 PYTEST = $(PY) -m pytest -n $(JOBS) --dist loadfile --no-loadscope-reorder --max-worker-restart=0
+# A test that hangs prints the stack of each thread and fails. The slowest test takes a few minutes.
+LONG_PYTEST = $(PYTEST) --ignore=tests/benchmarks -o faulthandler_timeout=1200
 CONFIG ?= infra/watched-stacks.toml
 # `local` bundles the functions for the emulator. `make emulator` writes an environment that sets it.
 DRIFTWARDEN_TARGET ?= lambda
@@ -39,32 +41,12 @@ export NODE_EXTRA_CA_CERTS ?= $(AWS_CA_BUNDLE)
 export SSL_CERT_FILE ?= $(AWS_CA_BUNDLE)
 endif
 
-# What `make test` runs: the unit tests, the main path of each handler, of `keep` and of `predeploy`, and the
-# tests that guard the gate's votes, a fleet's schedule and the resources in no stack. `make test-slow` runs the others.
-FAST_TESTS := tests/unit \
-	tests/integration/coordinate_fleet/test_coordinate_fleet.py \
-	tests/integration/coordinate_fleet/test_schedule.py \
-	tests/integration/findings/test_coverage.py \
-	tests/integration/findings/test_destroyed_stacks.py \
-	tests/integration/gate/test_alert_to_revert.py \
-	tests/integration/gate/test_self_approval.py \
-	tests/integration/gate/test_votes.py \
-	tests/integration/keep/test_edit_to_template.py \
-	tests/integration/notifications/test_alert_details.py \
-	tests/integration/notifications/test_alert_text.py \
-	tests/integration/predeploy/test_edit_to_verdict.py \
-	tests/integration/process_change_events \
-	tests/integration/scan_stack/test_listed_stacks.py \
-	tests/integration/scan_stack/test_scan_stack_pipeline.py \
-	tests/integration/send_digest \
-	tests/integration/unmanaged/test_unmanaged_rating.py \
-	tests/integration/unmanaged/test_unmanaged_resources.py
-# The test paths in ARGS, which replace those of the target.
+# The test paths in ARGS, which replace the selection of `make test`.
 TEST_PATHS = $(filter tests/%,$(ARGS))
-# Only the slow tests need the emulator, the CDK or the IAM simulator.
-SLOW_TEST_PATHS = $(filter-out $(addsuffix %,$(FAST_TESTS)),$(TEST_PATHS))
+# The unit tests and the main paths need neither the emulator, the CDK nor the IAM simulator.
+SLOW_TEST_PATHS = $(filter-out tests/unit% tests/integration/main_paths%,$(TEST_PATHS))
 
-.PHONY: help setup demo smoke test test-slow test-all test-uncached test-runtime check lint types style wheel dist bench mutants synth deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
+.PHONY: help setup demo smoke test test-slow test-all test-uncached test-runtime coverage check lint types style wheel dist bench mutants synth deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
 
 help:
 	@echo 'Without an AWS account:'
@@ -99,7 +81,8 @@ setup: .venv/.stamp $(EMULATOR_SETUP)
 
 .venv/.stamp: .venv/.deploy-stamp tests/requirements.txt
 	@echo 'Installing the development tools into .venv ...'
-	@$(PY) $(PIP_INSTALL) --require-hashes -r tests/requirements.txt
+	@# The lock is complete. Without --no-deps, an old pip can take pytest-cov's `coverage[toml]` for unpinned.
+	@$(PY) $(PIP_INSTALL) --no-deps --require-hashes -r tests/requirements.txt
 	@touch $@
 
 .emulator/.stamp: tests/e2e/emulator-requirements.txt scripts/make_venv.py
@@ -128,13 +111,18 @@ smoke: .tools/.stamp
 	@exec $(PY) -m scripts.smoke --target=$(DRIFTWARDEN_TARGET) $(ARGS)
 
 test: .venv/.stamp $(if $(SLOW_TEST_PATHS),setup)
-	@$(if $(findstring .py,$(TEST_PATHS)),$(PY) -m pytest,$(PYTEST)) $(if $(TEST_PATHS),,$(FAST_TESTS)) $(ARGS)
+	@$(if $(findstring .py,$(TEST_PATHS)),$(PY) -m pytest,$(PYTEST)) \
+		$(if $(TEST_PATHS),,tests/unit tests/integration/main_paths -m 'not slow') $(ARGS)
 
 test-slow: setup
-	@$(PYTEST) $(addprefix --ignore=,tests/benchmarks $(FAST_TESTS)) $(ARGS)
+	@$(LONG_PYTEST) -m 'slow and not exhaustive' $(ARGS)
 
 test-all: setup
-	@$(PYTEST) --ignore=tests/benchmarks $(ARGS)
+	@$(LONG_PYTEST) $(ARGS)
+
+# The end-to-end tests run the functions in other processes, which are not measured.
+coverage: setup
+	@$(LONG_PYTEST) --ignore=tests/e2e -m 'not exhaustive' --cov --cov-report=term --cov-report=html $(ARGS)
 
 # The caches in tests/support/caches.py could hide a fault in the way that clients are created.
 test-uncached: .venv/.stamp .tools/.stamp
@@ -164,10 +152,10 @@ test-runtime: .venv/.stamp .emulator/.stamp
 	@$(PY) -m scripts.check_runtime
 
 bench: setup
-	@$(PY) -m pytest tests/benchmarks -p no:xdist -o faulthandler_timeout=0 --benchmark-only $(ARGS)
+	@$(PY) -m pytest tests/benchmarks -p no:xdist --benchmark-only $(ARGS)
 
 mutants: .venv/.stamp
-	@$(PY) -m scripts.mutation --tests $(FAST_TESTS) $(ARGS)
+	@$(PY) -m scripts.mutation $(ARGS)
 
 synth: .tools/.stamp
 	@$(CDK) synth --quiet $(ARGS)
@@ -210,5 +198,5 @@ lock: lock-venv
 	@$(PY) scripts/install_cdk.py --lock
 
 clean:
-	@rm -rf .venv .emulator .tools .build .cache .mypy_cache .ruff_cache .pytest_cache .hypothesis .benchmarks demo-report build dist infra/cdk.out *.egg-info
+	@rm -rf .venv .emulator .tools .build .cache .mypy_cache .ruff_cache .pytest_cache .hypothesis .benchmarks .coverage htmlcov demo-report build dist infra/cdk.out *.egg-info
 	@find functions infra tests -name __pycache__ -type d -prune -exec rm -rf {} +

@@ -113,8 +113,9 @@ def main(revision: str = "HEAD") -> int:
         print(f"No Python file differs from {revision}.")
         return 0
 
-    # The tests at the top of `tests/unit` check the whole repository.
+    # The tests at the top of `tests/unit` check the whole repository, and the main paths use most packages.
     selected = set((TESTS / "unit").glob("test_*.py"))
+    selected |= _list_tests_below(TESTS / "integration" / "main_paths")
     for module in files:
         selected |= find_related_tests(module)
 

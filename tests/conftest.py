@@ -49,6 +49,12 @@ settings.register_profile("no-deadline", deadline=None, suppress_health_check=[H
 settings.load_profile("no-deadline")
 
 
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Mark the tests outside the folders of `make test`, so that `make test-slow` runs them."""
+    if not item.nodeid.startswith(("tests/unit/", "tests/integration/main_paths/")):
+        item.add_marker(pytest.mark.slow)
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run the long files first. The tests of one file keep their order."""
     items.sort(key=lambda item: get_position(item.path))

@@ -17,7 +17,7 @@ jobs:
   # The steps of .ci/run, as parallel jobs.
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -26,11 +26,11 @@ jobs:
         targets:
           - lint test-runtime test-uncached
           - test
-          - test-slow ARGS=tests/integration
+          - test-slow ARGS=--ignore=tests/e2e
           - test-slow ARGS=tests/e2e
     env:
-      # A fixed seed makes a failed run reproducible.
-      PYTEST_ADDOPTS: --hypothesis-seed=0
+      # A fixed seed makes a failed run reproducible. A test that hangs prints its stack and fails.
+      PYTEST_ADDOPTS: --hypothesis-seed=0 -o faulthandler_timeout=1200
       # Otherwise the Makefile prefers the runner's own Python.
       PYTHON: python${{ matrix.python }}
     steps:

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from scripts.mutation.areas import AREAS, list_files
+from scripts.mutation.areas import AREAS, TESTS, list_files
 from scripts.mutation.conditions import Condition, list_conditions
 from scripts.mutation.runner import find_survivors
 
@@ -23,7 +23,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, help="repeat an earlier sample of the same code")
     parser.add_argument("--files", nargs="+", type=Path, help="disable every condition of these files")
     parser.add_argument(
-        "--tests", nargs="+", required=True, help="`make mutants` passes those of `make test`"
+        "--tests", nargs="+", default=TESTS, help="default: the unit tests and some integration tests"
     )
     return parser.parse_args()
 

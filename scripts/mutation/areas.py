@@ -23,6 +23,23 @@ AREAS: Final = {
 }
 """The folders below `FUNCTIONS`, by the name of their area."""
 
+TESTS: Final = (
+    "tests/unit",
+    "tests/integration/coordinate_fleet/test_coordinate_fleet.py",
+    "tests/integration/coordinate_fleet/test_schedule.py",
+    "tests/integration/findings/test_coverage.py",
+    "tests/integration/findings/test_destroyed_stacks.py",
+    "tests/integration/main_paths",
+    "tests/integration/notifications/test_alert_details.py",
+    "tests/integration/notifications/test_alert_text.py",
+    "tests/integration/process_change_events",
+    "tests/integration/scan_stack/test_listed_stacks.py",
+    "tests/integration/send_digest",
+    "tests/integration/unmanaged/test_unmanaged_rating.py",
+    "tests/integration/unmanaged/test_unmanaged_resources.py",
+)
+"""The tests that must notice a disabled condition. All integration tests would take too long."""
+
 
 def list_files(areas: Iterable[str]) -> list[Path]:
     """Return the modules of the named areas."""

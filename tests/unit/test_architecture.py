@@ -58,6 +58,7 @@ def assigns_several_values(node: ast.Assign) -> bool:
     return not is_swap
 
 
+@pytest.mark.slow
 def test_decisions_and_assignments_are_written_out() -> None:
     assert [f"{name}:{line}" for name, source in SOURCES.items() for line in find_dense_lines(source)] == []
 

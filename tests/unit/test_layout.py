@@ -7,14 +7,17 @@ from pathlib import Path
 
 import pytest
 
+from driftwarden.resources.registry import get_declaration
+from scripts.mutation import areas
 from tests.support.paths import ROOT
 from tests.support.run_order import RUN_FIRST
+from tests.support.sweeps import COMMON_TYPES
 
 TESTS = ROOT / "tests"
 IMPORT_OF_TESTS = re.compile(
     r"^\s*(?:from|import) tests\.(?:unit|integration|e2e|conftest|benchmarks\.test_)", re.MULTILINE
 )
-FOLDERS_WITHOUT_A_PACKAGE = {"cli/cdkd_conformance"}
+FOLDERS_WITHOUT_A_PACKAGE = {"cli/cdkd_conformance", "main_paths"}
 
 
 def is_package_or_module(name: Path) -> bool:
@@ -39,6 +42,14 @@ def test_folders_are_named_after_packages(level: str) -> None:
     folders = {path.parent.relative_to(TESTS / level) for path in (TESTS / level).rglob("test_*.py")}
     unknown = {folder.as_posix() for folder in folders if not is_package_or_module(folder)}
     assert unknown <= FOLDERS_WITHOUT_A_PACKAGE
+
+
+def test_mutation_tests_exist() -> None:
+    assert [name for name in areas.TESTS if not (ROOT / name).exists()] == []
+
+
+def test_common_types_are_declared() -> None:
+    assert [name for name in COMMON_TYPES if not get_declaration(name)] == []
 
 
 def test_run_order_names_existing_paths() -> None:

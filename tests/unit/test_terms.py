@@ -74,6 +74,7 @@ def iter_texts() -> Iterator[tuple[str, str]]:
     yield from (("settings", line) for line in config_reference.render_settings().splitlines())
 
 
+@pytest.mark.slow
 def test_no_message_has_a_retired_term() -> None:
     assert [(name, text, terms) for name, text in iter_texts() if (terms := find_retired(text))] == []
 

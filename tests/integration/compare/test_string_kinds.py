@@ -29,9 +29,9 @@ from tests.support.compare.string_properties import (
     REGION,
     iter_string_properties,
 )
+from tests.support.sweeps import build_type_cases
 
 FULL = os.environ.get("DRIFTWARDEN_SWEEP") == "full"
-SERVICES = sorted({name.split("::")[1] for name in list_known_types()})
 
 
 def wrap_at_path(path: tuple[str, ...], text: str) -> Any:
@@ -101,13 +101,11 @@ def sample_properties(name: str) -> list[tuple[tuple[str, ...], PropertyContext]
     return random.Random(name).sample(properties, min(PER_TYPE, len(properties)))  # noqa: S311
 
 
-@pytest.mark.parametrize("service", SERVICES)
-def test_strings_are_normalized_only_where_a_rule_applies(service: str) -> None:
+@pytest.mark.parametrize("name", build_type_cases(list_known_types()))
+def test_strings_are_normalized_only_where_a_rule_applies(name: str) -> None:
     missed: list[str] = []
-    for name in sorted(list_known_types()):
-        if name.startswith(f"AWS::{service}::"):
-            for path, prop in sample_properties(name):
-                missed.extend(find_missed_edits(name, path, prop))
+    for path, prop in sample_properties(name):
+        missed.extend(find_missed_edits(name, path, prop))
     assert missed == []
 
 
@@ -137,6 +135,7 @@ def test_known_property_hides_only_the_edits_of_its_kind(name: str, path: str, k
     assert hidden == kinds
 
 
+@pytest.mark.exhaustive
 def test_rules_exempt_only_a_part_of_the_sweep() -> None:
     """Most strings can hold JSON. Of the others, many are enums or name a resource, and few have a format."""
     limits = {"json": 0.95, "case": 0.45, ComparisonKind.RESOURCE: 0.3}

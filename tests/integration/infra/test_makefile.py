@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 import re
 import shlex
+import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -71,13 +73,36 @@ def test_fast_tests_install_neither_the_emulator_nor_the_cdk_tool(clone: Path) -
     assert [word for word in words if word.startswith((".emulator", ".tools", ".build"))] == []
 
 
-def test_slow_tests_omit_only_the_fast_tests_and_the_benchmarks(clone: Path) -> None:
-    def list_test_paths(target: str) -> set[str]:
-        words = list_command_words(clone, target)
-        return {word for word in words[words.index("pytest") :] if "tests/" in word}
+def test_fast_and_slow_targets_run_each_test_once_unless_it_is_exhaustive(
+    clone: Path, tmp_path: Path
+) -> None:
+    project = tmp_path / "project"
+    samples = {
+        "unit/test_plain.py": "",
+        "unit/test_marked.py": "@pytest.mark.slow",
+        "integration/main_paths/test_main.py": "",
+        "integration/test_other.py": "",
+        "integration/test_sweep.py": "@pytest.mark.exhaustive",
+        "e2e/test_deployed.py": "",
+        "benchmarks/test_speed.py": "",
+    }
+    for name, marker in samples.items():
+        file = project / "tests" / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(f"import pytest\n{marker}\ndef test(): ...\n")
+    for name in ("pyproject.toml", "tests/conftest.py"):
+        shutil.copy(ROOT / name, project / name)
+    (project / "tests/support").symlink_to(ROOT / "tests/support")
 
-    omitted = {"tests/benchmarks", *list_test_paths("test")}
-    assert list_test_paths("test-slow") == {f"--ignore={path}" for path in omitted}
+    def list_selected(target: str) -> set[str]:
+        words = list_command_words(clone, target)
+        arguments = [word for word in words[words.index("pytest") :] if word.strip()]
+        command = [sys.executable, "-m", *arguments, "--collect-only", "-q"]
+        return set(re.findall(r"test_(\w+)\.py::", subprocess.check_output(command, cwd=project, text=True)))
+
+    assert list_selected("test") == {"plain", "main"}
+    assert list_selected("test-slow") == {"marked", "other", "deployed"}
+    assert list_selected("test-all") == {"plain", "main", "marked", "other", "deployed", "sweep"}
 
 
 def test_deploying_uses_the_tested_versions() -> None:

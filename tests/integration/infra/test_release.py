@@ -41,4 +41,4 @@ def test_workflows_use_the_oldest_python_and_that_of_the_lambda_runtime() -> Non
 
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     assert list_versions("ci.yml") == {project["requires-python"].removeprefix(">="), LAMBDA_TARGET.version}
-    assert list_versions("release.yml") == {LAMBDA_TARGET.version}
+    assert list_versions("release.yml") == list_versions("test-all.yml") == {LAMBDA_TARGET.version}

@@ -19,8 +19,6 @@ from tests.support.memory import pipeline_account as team
 from tests.support.memory.cloudtrail_fleet import HISTORY_DELAY, CloudTrailFleet
 from tests.support.memory.memory_fleet import Alert
 
-pytestmark = pytest.mark.parametrize("has_events", [False, True], ids=["hourly runs", "change events"])
-
 MAX_UNANSWERED_MESSAGES = 35
 MAX_ANSWERED_MESSAGES = 40
 MAX_COMMANDS = 10
@@ -115,6 +113,8 @@ def assert_real_news_was_sent(month: Month) -> None:
     assert not any(team.KEY_PREFIX.encode() in body for body in month.account.objects.values())
 
 
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("has_events", [False, True], ids=["hourly runs", "change events"])
 def test_tools_send_few_messages_without_any_rule(monkeypatch: pytest.MonkeyPatch, has_events: bool) -> None:
     month = Month(monkeypatch, has_events=has_events)
     month.play(is_answered=False)
@@ -122,6 +122,11 @@ def test_tools_send_few_messages_without_any_rule(monkeypatch: pytest.MonkeyPatc
     assert len(month.alerts) <= MAX_UNANSWERED_MESSAGES
 
 
+@pytest.mark.parametrize(
+    "has_events",
+    [pytest.param(False, marks=pytest.mark.exhaustive), True],
+    ids=["hourly runs", "change events"],
+)
 def test_pasted_commands_silence_the_tools_but_not_the_intruder(
     monkeypatch: pytest.MonkeyPatch, has_events: bool
 ) -> None:

@@ -18,7 +18,9 @@ import pytest
 from driftwarden.resources.spec.types import ResourceType
 from scripts.generate.field_coverage import READABLE_TYPES
 from tests.support.resources.response_edits import APPEND, Field, ResponseEditor
+from tests.support.sweeps import build_type_cases
 
+SPECS: Final = {spec.name: spec for spec in READABLE_TYPES}
 REASONS: Final = frozenset({"status", "fixed", "duplicate", "harmless", "other", "untested", "if_declared"})
 """The header of `unreported_fields.toml` defines them."""
 
@@ -80,10 +82,10 @@ def _skip_children(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("driftwarden.scan.resource.scanner.find_parent_type", lambda _: None)
 
 
-@pytest.mark.parametrize("spec", READABLE_TYPES, ids=lambda spec: spec.name)
-def test_each_changed_field_is_reported_or_listed(spec: ResourceType) -> None:
-    editor = ResponseEditor(spec)
-    listed = load_listed().get(spec.name, {})
+@pytest.mark.parametrize("type_name", build_type_cases(SPECS))
+def test_each_changed_field_is_reported_or_listed(type_name: str) -> None:
+    editor = ResponseEditor(SPECS[type_name])
+    listed = load_listed().get(type_name, {})
     fields = editor.list_fields()
 
     unaccounted = [field.name for field in fields if not is_accounted_for(editor, field, listed)]
@@ -104,5 +106,5 @@ def test_new_creation_marker_is_reported(spec: ResourceType) -> None:
 
 def test_list_has_only_known_types_and_reasons() -> None:
     listed = load_listed()
-    assert listed.keys() <= {spec.name for spec in READABLE_TYPES}
+    assert listed.keys() <= SPECS.keys()
     assert {reason for reasons in listed.values() for reason in reasons.values()} <= REASONS

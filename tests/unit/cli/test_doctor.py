@@ -30,6 +30,8 @@ from tests.support.cli.doctor import INBOX, TOPICS, create_stack, get_subscripti
 from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state
 from tests.support.reports.builders import ScannedResource, make_report, make_resource
 
+pytestmark = pytest.mark.slow
+
 SHOP = StackRef("Shop", REGION)
 SCANNER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:scanner"
 DIGEST = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:digest"

@@ -19,7 +19,7 @@ OUTPUT_TOPICS = ("Alerts", "Urgent", "Chat", "Alarms", "Approvals")
 OWN_TOPICS = (*OUTPUT_TOPICS, "Driftwarden-alerts-shop")
 APPLICATION_TOPIC = "Orders"
 
-pytestmark = pytest.mark.usefixtures("aws", "deployment")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("aws", "deployment")]
 
 
 @pytest.fixture

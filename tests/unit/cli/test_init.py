@@ -13,6 +13,8 @@ import pytest
 from infra.config.models import load_config
 from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, build_queue_state, put_state
 
+pytestmark = pytest.mark.slow
+
 CONFIG = Path("watched-stacks.toml")
 
 

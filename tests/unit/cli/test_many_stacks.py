@@ -20,6 +20,8 @@ from driftwarden.scan.stack import BatchScan, PreviewCallback
 from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 from tests.support.reports.builders import make_report, make_resource
 
+pytestmark = pytest.mark.slow
+
 RESOURCES = 50
 
 

@@ -21,6 +21,8 @@ from tests.support.cli.stacks import SECRET, CliRunner, build_queue_state, creat
 from tests.support.clients import get_client
 from tests.support.reports.builders import make_report, make_resource
 
+pytestmark = pytest.mark.slow
+
 EARLY_PREVIEW = (
     "… Early (us-east-1): 1 difference; report follows\n    medium    Queue:VisibilityTimeout 60 -> 77\n"
 )

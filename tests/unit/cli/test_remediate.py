@@ -26,6 +26,8 @@ from tests.support.cli.stacks import (
     put_state,
 )
 
+pytestmark = pytest.mark.slow
+
 INCOMPLETE = "Comparison INCOMPLETE — nothing to {}, and that is NOT a clean bill of health"
 KEY = f"cdkd/Shop/{REGION}/state.json"
 LOCK = f"cdkd/Shop/{REGION}/lock.json"

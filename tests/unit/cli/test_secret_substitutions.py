@@ -11,6 +11,8 @@ import pytest
 from tests.support.cli.runner import CliResult
 from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, CliRunner, put_state
 
+pytestmark = pytest.mark.slow
+
 KEY = f"cdkd/Shop/{REGION}/state.json"
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/orders"
 LIVE = "tr0ub4dor-and-3"

@@ -8,6 +8,8 @@ import sys
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 LAZY_MODULES = {
     "driftwarden.fleet": "only needed for commands that look up the deployment",
     "driftwarden.gate": "only needed for the revert commands",

@@ -27,6 +27,8 @@ from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import WriteEvent
 from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 
+pytestmark = pytest.mark.slow
+
 WRITE_EVENT = WriteEvent(
     event_id="e-1",
     time="2026-03-01T11:00:00Z",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -22,6 +23,8 @@ from driftwarden.compare.canonical.text import (
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.networks import normalize_cidr, normalize_ip_protocol
+
+pytestmark = pytest.mark.slow
 
 texts = st.text(st.characters(codec="utf-8"), max_size=12)
 scalars = st.one_of(texts, st.integers(-10_000, 10_000), st.booleans(), st.none())

@@ -29,6 +29,7 @@ def apply_edit(properties: Any, path: tuple[Any, ...]) -> Any:
     return live
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES)
 def test_an_edit_of_a_declared_value_is_reported(service: str) -> None:
     rng = random.Random(service)  # noqa: S311

@@ -127,6 +127,7 @@ def test_arbitrary_state_values_parse_or_fail_clearly(state: dict[str, Any]) -> 
     check_state_parsing(json.dumps(state).encode())
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(st.binary(max_size=200) | json_values.map(lambda value: json.dumps(value).encode()))
 def test_arbitrary_state_bytes_parse_or_fail_clearly(body: bytes) -> None:
@@ -198,6 +199,7 @@ TYPES = (
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(st.sampled_from(TYPES), st.data())
 def test_arbitrary_response_yields_a_read_result(

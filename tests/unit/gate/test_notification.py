@@ -126,6 +126,7 @@ class TestApprovalNotification:
         assert notification.text.count("WHAT WILL BE WRITTEN (live") == 1
         assert not [line for line in notification.text.splitlines() if line.startswith("Approved by")]
 
+    @pytest.mark.slow
     def test_huge_plan_is_truncated_to_fit(
         self, approval: Make, content: Make, links: NotificationLinks
     ) -> None:
@@ -166,6 +167,7 @@ class TestApprovalNotification:
         assert size < SNS_LIMIT
         assert size + size / shown > MAX_BYTES
 
+    @pytest.mark.slow
     def test_warnings_take_priority(self, approval: Make, content: Make, links: NotificationLinks) -> None:
         long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "y" * 900} for n in range(60)]
         without_warnings = [make_resource(f"A{n:03}", changes=long) for n in range(300)]
@@ -182,6 +184,7 @@ class TestApprovalNotification:
         assert payload["resources"][0]["logicalId"] == plan.plan.resources[0].logical_id
         assert count_hidden_warnings(notification) == 0
 
+    @pytest.mark.slow
     def test_excess_warnings_are_counted(
         self, approval: Make, content: Make, links: NotificationLinks
     ) -> None:

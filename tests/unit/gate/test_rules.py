@@ -79,6 +79,7 @@ class TestPlanId:
         stored = PlanDocument.model_validate_json(plan.to_json_bytes())
         assert validate_plan(stored, plan.plan_id, REF) == plan
 
+    @pytest.mark.slow
     @given(st.recursive(st.none() | st.integers(-(2**53), 2**53) | st.text(), st.lists))
     def test_id_survives_round_trip_with_any_value(self, value: Any) -> None:
         changes = [{"path": "P", "from": value}]

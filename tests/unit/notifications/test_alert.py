@@ -239,6 +239,7 @@ def test_no_name_path_value_or_reason_can_forge_a_line(document: Factory, findin
 LONG = ("x" * 100_000, "\u202e" * 10_000, '\\"' * 10_000, ["é" * 500] * 50)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "count"), [*((value, count) for value in LONG for count in (1, 100)), ("ok", 1), ("ok", 2_000)]
 )
@@ -253,6 +254,7 @@ def test_fits_sns_limit_and_counts_omissions(
     assert count == 1 or f"... and {count - 5:,} more" in notification.text
 
 
+@pytest.mark.slow
 def test_thousands_of_hostile_names_in_every_list_fit(document: Factory, finding: Factory) -> None:
     many = [
         finding(outcome, f"{number}" + '\\"\u202e' * 400, resource_type="\U000e0001" * 400, **more)

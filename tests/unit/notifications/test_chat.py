@@ -8,10 +8,13 @@ from pathlib import Path
 from typing import Any
 
 import jsonschema
+import pytest
 
 from tests.support.findings.timelines import make_clean, make_critical, make_drifted
 from tests.support.notifications.sinks import SinkHarness
 from tests.support.reports.views import HOSTILE_TEXT
+
+pytestmark = pytest.mark.slow
 
 SCHEMA = json.loads(Path(__file__).with_name("custom_notification.json").read_text())
 

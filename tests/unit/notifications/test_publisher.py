@@ -21,6 +21,8 @@ from tests.support.reports.builders import ScannedResource
 from tests.support.scan.cloudtrail_records import build_record, build_role_session
 from tests.support.scan.fake_cloudtrail import ACCOUNT, FakeCloudTrail
 
+pytestmark = pytest.mark.slow
+
 Factory = Callable[..., Any]
 FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
 NEXT_DAY = datetime(2025, 2, 1, tzinfo=UTC)

@@ -18,6 +18,8 @@ from tests.support.findings.timelines import make_clean, make_critical, make_dri
 from tests.support.notifications.sinks import SinkHarness
 from tests.support.reports.builders import as_ignored
 
+pytestmark = pytest.mark.slow
+
 DETAIL_SCHEMA = json.loads(Path(eventbridge.__file__).with_name("finding.schema.json").read_text())
 
 

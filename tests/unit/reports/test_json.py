@@ -229,6 +229,7 @@ JSON = st.recursive(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=50, deadline=None)
 @given(JSON, st.booleans())
 def test_json_values_round_trip(value: Any, indent: bool) -> None:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.coverage import find_gaps, is_editable
 from driftwarden.compare.rules import PropertyContext, get_root_context
@@ -12,6 +14,8 @@ from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import is_within
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.schema import get_schema, list_known_types
+
+pytestmark = pytest.mark.slow
 
 CONTEXT = ComparisonContext(region="eu-west-1", account_id="111122223333", stack="Shop", siblings={})
 FUTURE_FIELD = "NextYearsSetting"

@@ -13,11 +13,14 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+import pytest
 from botocore import xform_name
 from botocore.loaders import Loader
 
 import driftwarden
 from infra.assets.trimming import list_required_services
+
+pytestmark = pytest.mark.slow
 
 FUNCTIONS = Path(driftwarden.__file__).parents[1]
 DECLARATIONS = FUNCTIONS / "driftwarden" / "resources" / "services"

@@ -28,6 +28,7 @@ def samples() -> dict[str, list[Sample]]:
     return load_samples()
 
 
+@pytest.mark.slow
 def test_format_numbers_match_the_stored_reads(samples: dict[str, list[Sample]]) -> None:
     problems = []
     for name, spec in SPECS.items():

@@ -51,6 +51,7 @@ def matches(name: str, shape: Shape, pattern: Sequence[str], depth: int = 0) -> 
     return not rest or has_free_keys or any(matches(*field, rest, depth + 1) for field in nested)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.id)
 def test_each_path_names_a_field_that_a_reader_returns(rule: BuiltinRule) -> None:
     types = [name for name in list_known_types() if rule.matches_type(name)]
@@ -67,6 +68,7 @@ def is_readable(type_name: str) -> bool:
     return bool(find_service_reader(type_name) or (schema and schema.read_actions))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.id)
 def test_each_named_type_can_be_read(rule: BuiltinRule) -> None:
     names = [name if name.startswith("Custom::") else f"AWS::{name}" for name in rule.types.split()]

@@ -20,6 +20,8 @@ from tests.support.resources.responses import REGION, StubResponses, make_record
 from tests.support.scan.captures import SOURCES
 from tests.support.scan.stubbed_resource import ACCOUNT, StubbedResource
 
+pytestmark = pytest.mark.slow
+
 OUTSIDER = "999988887777"
 
 

@@ -57,6 +57,7 @@ def read_properties(context: ReadContext) -> dict[str, Any]:
     return {name: value for name, value in values.items() if value is not ABSENT}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "spec",
     [spec for spec in list_types() if spec.calls and spec.name not in NESTED_TYPES],

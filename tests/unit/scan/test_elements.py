@@ -16,6 +16,8 @@ from tests.support.scan.captures import ScannerMemory
 from tests.support.scan.elements import BALANCER, GROUP, MANAGED, SECRET, pair, rule
 from tests.support.scanners import make_record, scan_offline
 
+pytestmark = pytest.mark.slow
+
 
 def policy(name: str, action: str) -> dict[str, Any]:
     return {

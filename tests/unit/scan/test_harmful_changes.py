@@ -21,12 +21,14 @@ def rate(kind: str, path: str, deployed: str, live: str) -> list[SeverityLevel]:
     return [finding.severity.level for finding in report.findings]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES, ids=[f"{case[1]}.{case[2]}" for case in CASES])
 def test_harmful_edit_is_rated_high_enough(case: list[str]) -> None:
     floor, *edit = case
     assert any(level.rank <= SeverityLevel(floor).rank for level in rate(*edit))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", PROTECTIONS, ids=[f"{case[2]}.{case[3]}" for case in PROTECTIONS])
 def test_protection_is_rated_in_both_directions(case: list[str]) -> None:
     floor, opposite, kind, path, safe, unsafe = case
@@ -38,6 +40,7 @@ def test_protection_is_rated_in_both_directions(case: list[str]) -> None:
 SECRET = "q8Zr-41vLx0-Tt7b"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("deployed", "live", "is_new"),
     [

@@ -10,6 +10,7 @@ from tests.support.paths import ROOT
 CORE = "functions/driftwarden"
 
 
+@pytest.mark.slow
 def test_every_package_selects_tests_for_a_new_module() -> None:
     packages = {path.parent for name in ("functions", "infra") for path in (ROOT / name).rglob("__init__.py")}
     packages.remove(ROOT / CORE)  # It contains only the version.
@@ -24,9 +25,9 @@ def test_every_package_selects_tests_for_a_new_module() -> None:
         (f"{CORE}/resources/services/sqs.py", "integration/resources/services/test_sqs_and_sns.py"),
         (f"{CORE}/resources/services/sqs.py", "unit/resources/test_declarations.py"),
         (f"{CORE}/version.py", "integration/infra/test_release.py"),
-        ("functions/plan_revert/new_module.py", "integration/gate/test_alert_to_revert.py"),
+        ("functions/plan_revert/new_module.py", "integration/main_paths/test_alert_to_revert.py"),
         ("infra/config/cron.py", "integration/infra/test_cron.py"),
-        ("tests/support/gate/harness.py", "integration/gate/test_votes.py"),
+        ("tests/support/gate/harness.py", "integration/main_paths/test_votes.py"),
         ("tests/unit/state/conftest.py", "unit/state/test_lock.py"),
         ("tests/unit/state/test_lock.py", "unit/state/test_lock.py"),
     ],

@@ -18,6 +18,8 @@ from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import Resolution, UnresolvedReference
 from tests.support.secrets.builders import build_findings
 
+pytestmark = pytest.mark.slow
+
 CURRENT = ("canary-current-one-4f1", 'canary "current" two/4f2', "canary-current-three-4f3")
 ROTATED = "zanary-rotated-8d7"
 PLAIN = "zanary-observed-5c3"

@@ -15,6 +15,8 @@ from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.tool_estate import MemoryAccount, build_policy, build_queue, build_role
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["memory_environment"]
 
 SOURCE = ("--source", "cloudformation")

@@ -11,6 +11,8 @@ from driftwarden.core.model import StackRef
 from driftwarden.state import StateStore
 from tests.support.state.bucket import Put
 
+pytestmark = pytest.mark.slow
+
 PLANTED = "tr0ub4dor-and-3"
 FORMS: tuple[Any, ...] = (PLANTED, [PLANTED], {PLANTED: PLANTED}, [{"sourceRegion": PLANTED}], [[PLANTED]])
 

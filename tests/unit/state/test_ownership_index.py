@@ -20,6 +20,8 @@ from driftwarden.state.ownership.lookup import OwnershipOptions
 from driftwarden.state.ownership.storage import IndexStorage
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation
 
+pytestmark = pytest.mark.slow
+
 ACCOUNT, REGION = "123456789012", "us-east-1"
 STATE_BUCKET = f"cdkd-state-{ACCOUNT}"
 SUBSCRIPTION, QUEUE = "AWS::SNS::Subscription", "AWS::SQS::Queue"

@@ -17,6 +17,8 @@ from driftwarden.secrets.output.state_policy import find_secret_paths
 from driftwarden.state import LockOperation, StateStore, store
 from tests.support.state.bucket import Put
 
+pytestmark = pytest.mark.slow
+
 SHOP = StackRef("Shop", "us-east-1")
 SECRET = "tr0ub4dor-and-3"
 REFERENCE = "{{resolve:secretsmanager:db}}"

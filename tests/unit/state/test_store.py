@@ -16,6 +16,8 @@ from driftwarden.state import LockOperation, StateStore
 from driftwarden.state.schema import UNKNOWN_REGION
 from tests.support.state.bucket import FakeClock, Put, S3FaultInjector
 
+pytestmark = pytest.mark.slow
+
 BUCKET = "cdkd-state-123456789012"
 SHOP = StackRef("Shop", "us-east-1")
 REGIONAL_KEY = "Shop/us-east-1/state.json"

@@ -18,6 +18,8 @@ from tests.support.memory.tool_estate import build_policy, build_queue, build_ro
 from tests.support.memory.unmanaged import CLOUDFORMATION, MALLORY, PLACEHOLDER, CreationFleet
 from tests.support.scan.cloudtrail_records import build_record
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["memory_environment"]
 
 DOUBT = "a stack may have this resource"

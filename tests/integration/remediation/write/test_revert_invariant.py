@@ -34,6 +34,7 @@ from driftwarden.scan.sources import open_source
 from tests.support.cloudformation.fake import FakeCloudFormation, use_physical_ids
 from tests.support.resources.schema_values import edit_scalar, generate_value, iter_leaf_paths
 from tests.support.reverts.sandbox import BUCKET, KEY, REF, Sandbox
+from tests.support.sweeps import build_type_cases
 
 WRITABLE = {
     spec.name: sorted({path.partition(".")[0] for path, prop in spec.properties.items() if any(prop.writes)})
@@ -209,12 +210,12 @@ def check_random_revert(
     assert not [reason for reason in reasons if "the update would" in reason or "internal error" in reason]
 
 
-@pytest.mark.parametrize("type_name", sorted(WRITABLE))
+@pytest.mark.parametrize("type_name", build_type_cases(WRITABLE))
 def test_revert_writes_exactly_the_selection(sandbox: Sandbox, cloud: dict[str, Any], type_name: str) -> None:
     check_random_revert(sandbox, cloud, type_name, WRITABLE[type_name])
 
 
-@pytest.mark.parametrize("type_name", sorted(WRITABLE))
+@pytest.mark.parametrize("type_name", build_type_cases(WRITABLE))
 def test_revert_of_a_cloudformation_stack_writes_exactly_the_selection(
     sandbox: Sandbox, cloud: dict[str, Any], type_name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -35,6 +35,7 @@ from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.paths import SHARED
+from tests.support.sweeps import build_type_cases
 
 SHARED_RECORDINGS = SHARED / "golden" / "readers"
 BUNDLED_RECORDINGS = Path(__file__).parent / "answers"
@@ -273,13 +274,13 @@ PAIRS = [
     if spec.name in load_cases()
     for call in {c.operation: c for c in (*spec.calls, *spec.extra_read_calls)}.values()
 ]
-SERVICES = sorted({spec.service for spec, _ in PAIRS})
+TYPES = build_type_cases({spec.name for spec, _ in PAIRS})
 
 
-def list_incorrect_results(service: str, fault: str, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Inject `fault` into each read operation of a service, and describe the incorrect results."""
+def list_incorrect_results(type_name: str, fault: str, monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Inject `fault` into each read operation of a type, and describe the incorrect results."""
     wrong: list[str] = []
-    for spec, call in (pair for pair in PAIRS if pair[0].service == service):
+    for spec, call in (pair for pair in PAIRS if pair[0].name == type_name):
         name = f"{call.service or spec.service}:{call.operation}"
         for number, case in enumerate(load_cases()[spec.name]):
             expected = _read_unmodified(spec.name, number)
@@ -292,17 +293,17 @@ def list_incorrect_results(service: str, fault: str, monkeypatch: pytest.MonkeyP
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-@pytest.mark.parametrize("service", SERVICES)
+@pytest.mark.parametrize("type_name", TYPES)
 def test_malformed_response_fails_read_and_names_operation(
-    service: str, fault: str, monkeypatch: pytest.MonkeyPatch
+    type_name: str, fault: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert list_incorrect_results(service, fault, monkeypatch) == []
+    assert list_incorrect_results(type_name, fault, monkeypatch) == []
 
 
-@pytest.mark.parametrize("service", SERVICES)
-def test_complete_response_is_accepted(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("type_name", TYPES)
+def test_complete_response_is_accepted(type_name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     wrong: list[str] = []
-    for spec, call in (pair for pair in PAIRS if pair[0].service == service):
+    for spec, call in (pair for pair in PAIRS if pair[0].name == type_name):
         for number, case in enumerate(load_cases()[spec.name]):
             expected = _read_unmodified(spec.name, number)
             result = read_case(spec, case, ReplayedAws(case, call), monkeypatch)
@@ -311,9 +312,9 @@ def test_complete_response_is_accepted(service: str, monkeypatch: pytest.MonkeyP
     assert wrong == []
 
 
-@pytest.mark.parametrize("service", SERVICES)
-def test_omitted_field_is_never_read_as_deleted(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    for spec, call in (pair for pair in PAIRS if pair[0].service == service):
+@pytest.mark.parametrize("type_name", TYPES)
+def test_omitted_field_is_never_read_as_deleted(type_name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    for spec, call in (pair for pair in PAIRS if pair[0].name == type_name):
         for number, case in enumerate(load_cases()[spec.name]):
             result = read_case(spec, case, ReplayedAws(case, call, "missing result field"), monkeypatch)
             assert result != DeletedResource() or result == _read_unmodified(spec.name, number), (

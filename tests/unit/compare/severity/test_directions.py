@@ -44,6 +44,7 @@ def classify(kind: str, path: str, before: Any, after: Any, **declared: Any) -> 
     return classify_change(change, f"AWS::{kind}", declared=declared)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.id)
 def test_rule_is_rated_in_both_directions(rule: BuiltinRule) -> None:
     kind = next((name for name in sorted(list_known_types()) if rule.matches_type(name)), "").removeprefix(

@@ -13,6 +13,7 @@ from functools import cache
 from typing import Any, NamedTuple
 
 import botocore.session
+import pytest
 
 from driftwarden.remediation.permissions.actions import (
     ASSET_READS,
@@ -208,6 +209,7 @@ def list_missing() -> set[str]:
 PATTERNS = [pattern for patterns in NOT_GRANTED.values() for pattern in patterns]
 
 
+@pytest.mark.slow
 def test_each_documented_action_is_granted_or_has_a_reason() -> None:
     unexplained = [item for item in list_missing() if not any(fnmatchcase(item, p) for p in PATTERNS)]
     assert sorted(unexplained) == [], "Declare it in `dependent_actions`, or give its reason in NOT_GRANTED"

@@ -224,6 +224,7 @@ def list_paths(plan: PlanContent) -> list[str]:
 @pytest.mark.usefixtures("requests", "skip_writers")
 @pytest.mark.parametrize("has_capture", [False, True])
 class TestRequestForStack:
+    @pytest.mark.slow
     @pytest.mark.parametrize("name", CONTAINMENT)
     def test_containment_is_left_out_with_its_id(self, name: str, has_capture: bool) -> None:
         details = scan_case(CONTAINMENT[name], has_capture=has_capture)

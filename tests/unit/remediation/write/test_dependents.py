@@ -419,6 +419,7 @@ EDITS: list[tuple[str, dict[str, Any], dict[str, Any], dict[str, Any]]] = [
 """(type, template, live properties, the new value by dependent path)."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "template", "live", "expected"), EDITS, ids=[edit[0] for edit in EDITS])
 def test_plan_shows_what_must_change_too(
     kind: str, template: dict[str, Any], live: dict[str, Any], expected: dict[str, Any]

@@ -66,6 +66,7 @@ def list_errors(schema: dict[str, Any], model: dict[str, Any]) -> dict[str, Any]
     return errors
 
 
+@pytest.mark.slow
 def test_recorded_models_can_be_reverted() -> None:
     schemas = load_schemas()
     lines = [line for file in CORPUS.rglob("readbacks*.jsonl") for line in file.read_text().splitlines()]

@@ -249,6 +249,7 @@ SHAPES: dict[str, Any] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("property_check", [True, False], ids=["property check", "request check"])
 @pytest.mark.parametrize("spec", WRITABLE, ids=lambda spec: spec.name)
 def test_no_write_of_any_type_carries_a_placeholder(

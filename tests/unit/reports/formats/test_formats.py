@@ -146,6 +146,7 @@ class TestMarkdown:
         scan.findings[:] = [row]
         assert "| ``` `a``b` ``` |" in render("markdown", scan)
 
+    @pytest.mark.slow
     def test_fits_github_comment_limit(self, make_large_view: Callable[[int], ScanReport]) -> None:
         text = render("markdown", make_large_view(2000))
         assert len(text) < 65_536

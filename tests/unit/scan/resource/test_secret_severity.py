@@ -126,6 +126,7 @@ SCALAR_EDITS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", SCALAR_EDITS, ids=lambda case: f"{case[1]}.{case[2]}")
 def test_harmful_edit_of_a_secret_is_rated_high_enough(case: list[str]) -> None:
     floor, kind, path, deployed, live = case

@@ -16,6 +16,8 @@ from tests.support.memory.memory_fleet import MemoryFleet
 from tests.support.memory.tool_estate import REGION, MemoryAccount, build_queue, build_security_group
 from tests.support.notifications.pager import URGENT_TOPIC
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["memory_environment"]
 
 OLD = "Middle"

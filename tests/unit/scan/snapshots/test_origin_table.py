@@ -15,6 +15,8 @@ from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.tool_estate import ARCHIVE, REGION, MemoryAccount, build_policy, build_queue
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["memory_environment"]
 
 HIDDEN = {"Ref": "Hidden"}

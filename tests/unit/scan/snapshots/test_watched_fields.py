@@ -127,6 +127,7 @@ EDITS = [
 ]
 
 
+@pytest.mark.slow
 @both_sources
 @pytest.mark.parametrize(("kind", "before", "after", "name", "level"), EDITS)
 def test_edit_is_one_finding_until_it_is_undone(

@@ -196,6 +196,7 @@ def test_similar_non_secret_is_unchanged(value: Any) -> None:
     assert mask_value(value, "Properties") == value
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

@@ -18,6 +18,8 @@ from tests.support.memory.watched_stack import (
     WatchedStack,
 )
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["memory_environment", "stack"]
 
 

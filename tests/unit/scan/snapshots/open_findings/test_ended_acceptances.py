@@ -12,6 +12,8 @@ from driftwarden.core.unknown_values import format_unknown
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record
 
+pytestmark = pytest.mark.slow
+
 
 class Case(NamedTuple):
     """A resource, and the properties that differ from the template before and after two edits."""

@@ -1,0 +1,35 @@
+name: All tests
+
+on:
+  schedule:
+    - cron: "41 3 * * 0"
+  # CI sweeps only the common resource types, so it does not cover a change to the declarations.
+  pull_request:
+    paths:
+      - functions/driftwarden/resources/**
+      - functions/requirements.txt
+      - tests/integration/resources/unreported_fields.toml
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test-all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    env:
+      # The version of the Lambda runtime.
+      PYTHON: python3.13
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: make test-all ARGS=--durations=25
