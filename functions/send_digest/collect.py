@@ -165,6 +165,8 @@ class DigestCollector:
     def _add_history(self, stack: StackId, history: FindingHistory, owner: str) -> None:
         for recipient in self._select_recipients(owner):
             self.digests[recipient].checked_stacks.add(stack)
+            if history.last_scan:
+                self.digests[recipient].report_keys[stack] = history.last_scan.report_key
         if history.destroyed_at:
             return
         # This includes an outage of listed stacks, because each of them has the fault.

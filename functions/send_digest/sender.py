@@ -97,7 +97,7 @@ class DigestSender:
         if not store.claim(recipient.name):
             return
         try:
-            self._publish(recipient, message)
+            self._publish(recipient, message, digest)
         except NoSubscriber:
             # The claim stays, because the digest was published if only the check for subscribers failed.
             if not self._reaches_chat():
@@ -107,12 +107,11 @@ class DigestSender:
             raise
         store.record_delivery(recipient.name, [part.name for part in digest.parts], digest.critical_values)
 
-    def _publish(self, recipient: Recipient, message: DigestMessage) -> None:
+    def _publish(self, recipient: Recipient, message: DigestMessage, digest: Digest) -> None:
         environment = self._environment
         clients = self._bucket.clients
         day = self._store.day.isoformat()
-        problems = [group.describe(self._labels, len(group.stacks)) for group in message.problems]
-        page = render_digest_page(environment.deployment, day, message.lines, problems, message.unreadable)
+        page = render_digest_page(message, digest, day, self._bucket.get_url)
         self._bucket.put(message.page.key, page, "text/html; charset=utf-8")
         document = message.build_document()
         if recipient != CHAT:

@@ -99,7 +99,7 @@ def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver
     gate.deployment.scan("Network")
     accepted = receive_alert(gate, "Network", "accepted")
     assert "CRITICAL, not fixed" in accepted
-    assert "1 finding(s) are accepted" in run(gate, accepted, "status")
+    assert "Accepted or ignored: 1 finding" in run(gate, accepted, "status")
 
 
 def test_failed_scan_is_repeated_and_replaced_code_is_explained(gate: GateDriver) -> None:

@@ -93,7 +93,7 @@ def list_running_executions(emulator: Emulator) -> list[str]:
 
 
 def check_digest(gate: GateDriver) -> None:
-    """The function's own role can read all its objects, publish, and empty the queue."""
+    """The function's own role can read all its objects, publish, empty the queue and write the page."""
     s3, bucket = gate.emulator.client("s3"), gate.deployment.outputs["ReportsBucket"]
     batch = ChangeBatch(changes=[build_change(account=ACCOUNT, stack="Billing", source="cloudformation")])
     s3.put_object(Bucket=bucket, Key=f"{DIGEST_QUEUE}edit.json", Body=batch.to_json_bytes())
@@ -104,6 +104,7 @@ def check_digest(gate: GateDriver) -> None:
     assert "role Tuner" in [line.get("author") for line in digest["digest"]]
     assert digest["notes"] == []
     assert not s3.list_objects_v2(Bucket=bucket, Prefix=DIGEST_QUEUE).get("Contents")
+    assert b"latest.html" in s3.get_object(Bucket=bucket, Key="pages/status.html")["Body"].read()
 
 
 def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_destroyed() -> None:

@@ -54,6 +54,7 @@ class FindingStatus:
 
     `tool_role` is the role to offer for `ignore --by`, if only that role is known to have written the value.
     `earlier_writers` also wrote the property since the last scan, but did not set the live value.
+    `is_partly_undone` means that `who` only removed some of a policy's added access.
     """
 
     state: str
@@ -63,6 +64,7 @@ class FindingStatus:
     who: ChangeActor | None = None
     tool_role: str = ""
     earlier_writers: tuple[str, ...] = ()
+    is_partly_undone: bool = False
 
 
 def format_earlier_writers(names: Sequence[str]) -> str:

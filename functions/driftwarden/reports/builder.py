@@ -8,10 +8,11 @@ from typing import Any
 
 from driftwarden.core.errors import summarize_error
 from driftwarden.core.exit_codes import DRIFTED, compute_exit_code, get_not_compared_cause, is_checked
-from driftwarden.core.findings import GapCause, ResourceResult, StackReport
+from driftwarden.core.findings import Finding, GapCause, ResourceResult, StackReport
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import Outcome, StackRef
+from driftwarden.reports.display import count_levels
 from driftwarden.reports.document import Notice, ScanMetadata, ScanReport, ScanSummary
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.version import __version__
@@ -39,7 +40,7 @@ def build_scan_report(
     content = {
         **_build_header(scan, report.ref, finished),
         "exitStatus": compute_exit_code([report]),
-        "summary": summarize(report.resources),
+        "summary": summarize(report.resources, report.findings),
         "policy": report.policy,
         "findings": report.findings,
         "resources": [replace(item, cause=get_not_compared_cause(item)) for item in report.resources],
@@ -88,8 +89,8 @@ def build_failure_report(
     )
 
 
-def summarize(resources: Sequence[ResourceResult]) -> ScanSummary:
-    """Count the resources by outcome."""
+def summarize(resources: Sequence[ResourceResult], findings: Sequence[Finding] = ()) -> ScanSummary:
+    """Count the resources by outcome, and the findings by severity."""
     counts = Counter(resource.outcome for resource in resources)
     return ScanSummary(
         resources=len(resources),
@@ -100,6 +101,7 @@ def summarize(resources: Sequence[ResourceResult]) -> ScanSummary:
         not_supported=counts[Outcome.NOT_SUPPORTED],
         skipped=counts[Outcome.SKIPPED],
         masked=sum(bool(r.list_gaps(GapCause.MASKED)) for r in resources),
+        findings_by_severity={level.value: count for level, count in count_levels(findings).items()},
     )
 
 

@@ -106,6 +106,7 @@ class FindingDetails:
         summary: The result of `summarize_finding`.
         expected: A JSON value, an `Excerpt`, or ABSENT. So is `live`. An ended finding has neither.
         differences: Stand for long values, such as `added {"Effect":...}`. `more_differences` counts others.
+        policy_diff: The lines of `format_diff`, if the values are only excerpts of a policy.
         other_accounts: The AWS accounts that only the live value names.
         seen_at: When a scan found the value. Empty without a finding history, so no author is expected.
         is_author_late: CloudTrail may still show who made the edit.
@@ -127,6 +128,7 @@ class FindingDetails:
     live: Any = ABSENT
     differences: Sequence[str] = ()
     more_differences: int = 0
+    policy_diff: str = ""
     other_accounts: Sequence[str] = ()
     who: ChangeActor | None = None
     earlier_writers: Sequence[str] = ()
@@ -161,7 +163,13 @@ class FindingDetails:
         status = finding.status
         if status is None:
             return details
-        return replace(details, who=status.who, earlier_writers=status.earlier_writers, seen_at=status.since)
+        return replace(
+            details,
+            who=status.who,
+            earlier_writers=status.earlier_writers,
+            seen_at=status.since,
+            is_partly_undone=status.is_partly_undone,
+        )
 
     @property
     def is_over(self) -> bool:
@@ -187,9 +195,8 @@ class Entry:
     def rating(self) -> str:
         """The severity, such as `HIGH`, `HIGH, not fixed` or `Was high`."""
         first = self.findings[0]
-        if first.suppression or first.remains_live:
-            return f"{self.level.upper()}, not fixed"
-        return describe_level(self.level, is_over=first.is_over)
+        remains_live = bool(first.suppression) or first.remains_live
+        return describe_level(self.level, is_over=first.is_over, remains_live=remains_live)
 
     @property
     def title(self) -> str:
@@ -288,8 +295,10 @@ def summarize_edit(summaries: Iterable[str]) -> str:
     return title
 
 
-def describe_level(level: SeverityLevel, *, is_over: bool) -> str:
-    """Return `HIGH`, or `Was high` for a value that is gone."""
+def describe_level(level: SeverityLevel, *, is_over: bool, remains_live: bool = False) -> str:
+    """Return `HIGH`, `Was high` for an ended finding, or `HIGH, not fixed` if its value remains live."""
+    if remains_live:
+        return f"{level.upper()}, not fixed"
     if is_over:
         return f"Was {level}"
     return level.upper()
@@ -380,6 +389,15 @@ def describe_change(finding: FindingDetails) -> str:
     return text.strip()
 
 
+def fits_in_line(finding: FindingDetails) -> bool:
+    """Return whether `describe_change` has room for the whole path and values."""
+    values = [value for value in (finding.expected, finding.live) if value is not ABSENT]
+    if len(values) == 1:
+        values = [omit_repeated(finding.path, values[0])]
+    is_short = all(value is ABSENT or len(format_value(value)) <= _VALUE_LENGTH for value in values)
+    return is_short and len(finding.path) <= _PATH_LENGTH
+
+
 def describe_values(path: str, before: Any, after: Any) -> str:
     """Return `3 -> 30`, or what was added and removed. Long values are cut near their first difference."""
     if before is ABSENT and after is ABSENT:
@@ -389,7 +407,7 @@ def describe_values(path: str, before: Any, after: Any) -> str:
     if after is ABSENT:
         return describe_elements("removed", [omit_repeated(path, before)])
 
-    old, new = map(_format_value, align_types(before, after))
+    old, new = map(format_value, align_types(before, after))
     if max(len(old), len(new)) <= _VALUE_LENGTH:
         return f"{old} -> {new}"
     if isinstance(before, list) and isinstance(after, list):
@@ -407,7 +425,7 @@ def describe_elements(verb: str, values: Sequence[Any], omitted: int = 0) -> str
         return ""
     text = verb
     if values[0] is not ABSENT:
-        text += f" {_cut(_format_value(values[0]), 0, 2 * _VALUE_LENGTH)}"
+        text += f" {_cut(format_value(values[0]), 0, 2 * _VALUE_LENGTH)}"
     if more := len(values) - 1 + omitted:
         text += f" and {more:,} more"
     return text
@@ -466,7 +484,8 @@ def _join_differences(differences: Sequence[str], omitted: int) -> str:
     return text
 
 
-def _format_value(value: Any) -> str:
+def format_value(value: Any) -> str:
+    """Return a value as compact JSON, or the text of an `Excerpt`."""
     if isinstance(value, Excerpt):
         return escape_controls(value)
     return format_json(value)

@@ -60,6 +60,12 @@ def sort_suppressed(findings: Iterable[Finding]) -> list[Finding]:
     return sorted(selected, key=lambda finding: finding.severity.level.rank)
 
 
+def count_levels(findings: Iterable[Finding]) -> dict[SeverityLevel, int]:
+    """Count the unsuppressed findings of each severity, most severe first."""
+    counts = Counter(finding.severity.level for finding in findings if not finding.suppression)
+    return {level: counts[level] for level in SeverityLevel}
+
+
 def summarize_children(findings: Iterable[Finding]) -> tuple[list[Finding], list[str]]:
     """Keep the first `MAX_CHILDREN` additions of each collection, and every other finding.
 
@@ -147,6 +153,13 @@ def format_levels(levels: Iterable[SeverityLevel]) -> str:
     """Count severities, most severe first, as in `1 critical, 2 low`."""
     counts = Counter(levels)
     return ", ".join(f"{counts[level]:,} {level}" for level in SeverityLevel if counts[level])
+
+
+def format_gap_count(count: int) -> str:
+    """Count what was not compared, as in `3 resources or values`."""
+    if count == 1:
+        return "1 resource or value"
+    return f"{count:,} resources or values"
 
 
 def format_rule_ids(finding: Finding) -> str:

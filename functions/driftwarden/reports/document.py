@@ -3,7 +3,6 @@
 `make schemas` generates `report.schema.json` from the models.
 """
 
-from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
@@ -24,7 +23,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import VersionedModel
-from driftwarden.reports.display import get_identifiers, sort_uncompared
+from driftwarden.reports.display import count_levels, get_identifiers, sort_uncompared
 from driftwarden.reports.records import StoredFinding, StoredOrigin, StoredPolicy, StoredResource
 
 
@@ -50,9 +49,10 @@ class ScannerInfo(LenientModel):
 
 
 class ScanSummary(LenientModel):
-    """Resource counts by outcome.
+    """Resource counts by outcome, and finding counts by severity.
 
     `checked` counts deleted resources, and those that were fully compared apart from write-only values.
+    `findingsBySeverity` has each severity, and does not count suppressed findings. Older reports lack it.
     """
 
     resources: int
@@ -63,6 +63,7 @@ class ScanSummary(LenientModel):
     not_supported: int
     skipped: int
     masked: int
+    findings_by_severity: dict[str, int] = Field(default={})
 
 
 class ScanFailure(LenientModel):
@@ -139,8 +140,7 @@ class ScanReport(VersionedModel, StackFieldsMixin):
     @property
     def levels(self) -> dict[SeverityLevel, int]:
         """Counts of unsuppressed findings by severity, most severe first."""
-        counts = Counter(finding.severity.level for finding in self.findings if not finding.suppression)
-        return {level: counts[level] for level in SeverityLevel}
+        return count_levels(self.findings)
 
     @property
     def uncompared(self) -> list[ResourceResult]:

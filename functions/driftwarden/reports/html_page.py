@@ -16,6 +16,8 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
 from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.timestamps import format_time
+from driftwarden.core.model import SeverityLevel
 from driftwarden.version import __version__
 
 _TEMPLATES: Final = Path(__file__).with_name("templates")
@@ -56,6 +58,8 @@ def _get_environment() -> Environment:
         undefined=StrictUndefined,
         trim_blocks=True,
     )
+    environment.globals["levels"] = list(SeverityLevel)
+    environment.filters["format_time"] = format_time
     environment.filters["keep_words_whole"] = _keep_words_whole
     environment.filters["break_at_colons"] = _break_at_colons
     return environment

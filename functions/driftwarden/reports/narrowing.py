@@ -25,14 +25,15 @@ class NarrowedChange(NamedTuple):
 def narrow_change(finding: Finding) -> NarrowedChange:
     """Descend into a finding's objects and lists while only one field or element differs."""
     change = NarrowedChange(
-        remove_target(finding.path), _to_display_value(finding.expected), _to_display_value(finding.live)
+        remove_target(finding.path), to_display_value(finding.expected), to_display_value(finding.live)
     )
     while inner := _find_inner_change(change):
         change = inner
     return change
 
 
-def _to_display_value(value: Any) -> Any:
+def to_display_value(value: Any) -> Any:
+    """Return a redacted value as JSON, without the fingerprints of its masks. ABSENT stays."""
     if value is ABSENT:
         return ABSENT
     return strip_fingerprints(to_json_value(value))

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
+from driftwarden.compare.severity.revert_concerns import is_plain_weakening
 from driftwarden.core.advice import (
     DEFAULT_DEPLOYMENT,
     REPLACE_LEAKED_KEY,
@@ -35,6 +36,7 @@ from driftwarden.reports.next_steps import (
 from driftwarden.secrets import MASK
 
 MAX_ADVISED_FINDINGS: Final = 3
+_MAX_REVERTED_FINDINGS: Final = 20
 _MAX_LOCATION_LENGTH: Final = 100
 _REVERT_REASON: Final = "undo drift"
 _SUPPRESS_REASONS: Final = {"accept": "intended change", "ignore": "changed by another tool"}
@@ -105,6 +107,14 @@ class StackCommands:
         if not finding.revertible:
             return "A revert cannot restore this. The details say how to recover it"
         return ""
+
+    def select_reverted(self, findings: Sequence[Finding]) -> list[Finding]:
+        """Return the findings of one edit that a single offered revert may cover.
+
+        An id lifts the gate's guard against undoing containment, so the edit must be a plain weakening.
+        """
+        first = findings[:_MAX_REVERTED_FINDINGS]
+        return [item for item in first if not self.find_revert_advice(item) and is_plain_weakening(item)]
 
     def can_ignore(self, finding: Finding) -> bool:
         """Return whether to offer `ignore`. Where a rule names a role, anyone else may be an intruder."""

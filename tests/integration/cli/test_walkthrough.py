@@ -197,7 +197,7 @@ class TestOffers:
         account.deploy_queue()
         with pytest.raises(DriftwardenError):
             run_scanner(stack="Missing")
-        assert "1 stack(s) were not scanned" in walk(STATUS).out
+        assert "Not scanned: 1 stack" in walk(STATUS).out
 
     def test_other_account_is_not_written_to(self, watched: Account, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(Clients, "account_id", "999999999999")

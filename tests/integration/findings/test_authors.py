@@ -172,7 +172,7 @@ class TestKnownTool:
         shop.fleet.wait(1 / 60)
         shop.release(67)
         assert "Earlier writer: role Intruder" in " ".join(shop.run().split())
-        assert "earlier writer: role Intruder" in " ".join(run("status").out.split())
+        assert "Earlier writer: role Intruder" in " ".join(run("status").out.split())
 
     @pytest.mark.parametrize("late", [0, 15])
     def test_release_that_copies_a_revision_from_before_the_last_scan_alerts(
@@ -238,7 +238,7 @@ class TestKnownTool:
             assert text.startswith("CRITICAL [drift]")
             assert "--by" not in text
             assert "by job (role Release)" in " ".join(text.split())
-        assert "set by role Release" in shop.read_digest()
+        assert "by role Release" in shop.read_digest()
 
 
 @pytest.mark.parametrize("was_updated", [False, True])

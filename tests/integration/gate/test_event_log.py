@@ -20,7 +20,7 @@ def list_events() -> list[dict[str, Any]]:
 
 
 def has_open_request() -> bool:
-    return "revert requested" in invoke_cli_without_capsys("status").out
+    return "Revert requested" in invoke_cli_without_capsys("status").out
 
 
 @pytest.fixture

@@ -77,7 +77,7 @@ def test_page_that_cannot_be_rendered_is_announced_once(
 @pytest.mark.parametrize(
     "function",
     [
-        "reports.formats.html.format_diff_side",
+        "reports.page_parts.format_diff",
         "reports.sentence.narrow_change",
         "findings.tracking.conversion.narrow_change",
     ],

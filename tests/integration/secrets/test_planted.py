@@ -12,6 +12,7 @@ import pytest
 
 from driftwarden.compare import compare
 from driftwarden.reports.formats import FORMATS
+from driftwarden.secrets import MASK
 from tests.support.leaks.canaries import (
     MEMBER,
     SECURE,
@@ -174,6 +175,7 @@ class TestScanner:
         outputs = planted.run_digest()
         assert {"digest: email", "digest: sqs", "digest: chat"} <= outputs.keys()
         assert any(name.startswith("s3 pages/digests/") for name in outputs)
+        assert MASK in outputs["s3 pages/status.html"]
         assert_no_leaks(outputs)
 
 

@@ -271,8 +271,9 @@ def test_page_has_each_finding_once_with_all_its_changes(shop: WatchedStack) -> 
 
     page = read_digest_page(shop, digest)
     assert digest["page"].endswith("/2026-03-02/alerts.html")
-    for text in (finding_id, ">f-1<", "port 22", "the delay is 2", "the delay is 3", "&lt;b&gt;eve"):
+    for text in (finding_id, ">f-1<", "port 22", "the delay is 2", "the delay is 3"):
         assert page.count(text) == 1, text
+    assert ("&lt;b&gt;eve" in page, "<b>eve" in page) == (True, False)
     assert len(read_full_digest(shop, digest).splitlines()) == 5
     assert_strict_csp(ParsedPage(page))
     assert_self_contained(ParsedPage(page))

@@ -29,7 +29,10 @@ CONTEXT: Any = SimpleNamespace(
     aws_request_id="digest",
     get_remaining_time_in_millis=lambda: 900_000,
 )
-_ITEM = re.compile(r'<div class="item \w+" data-level="(\w+)"(.*?)</div>', re.DOTALL)
+_ROW = re.compile(r'<details class="entry \w+" data-level="(\w+)"(.*?)</div></details>', re.DOTALL)
+_CHANGE = re.compile(
+    r'<div class="change"><code>(.*?)</code> <code class="id">(.*?)</code>(.*?)</div>', re.DOTALL
+)
 _EVENT = re.compile(r'<li data-action="(\w+)"><time datetime="(\S+)">.*</time> (.*)</li>')
 
 
@@ -74,14 +77,17 @@ def read_digest_page(account: Any, digest: Alert) -> str:
 def read_full_digest(account: Any, digest: Alert) -> str:
     """Return each change and open finding of a digest's page as a line of text.
 
-    A line is `  TIME SEVERITY ACTION: PLACE, ID: HEADING; EVENT`.
+    A line is `  TIME SEVERITY ACTION: PLACE, ID: HEADING; EVENT; AUTHOR`.
     """
     lines = []
-    for level, item in _ITEM.findall(read_digest_page(account, digest)):
-        heading, place = map(_get_text, re.findall("<p>(.*)</p>", item))
-        finding_id = "".join(re.findall('"detail id">(.*)</code>', item))
-        for action, at, event in _EVENT.findall(item):
-            lines.append(f"  {at} {level} {action}: {place}, {finding_id}: {heading}; {_get_text(event)}\n")
+    for level, row in _ROW.findall(read_digest_page(account, digest)):
+        heading, place, author = re.findall('class="(?:title|place|author)">(.*?)</', row)
+        for path, finding_id, events in _CHANGE.findall(row):
+            for action, at, event in _EVENT.findall(events):
+                line = (
+                    f"  {at} {level} {action}: {place} {path}, {finding_id}: {heading}; {event}; {author}\n"
+                )
+                lines.append(_get_text(line))
     return "".join(lines)
 
 

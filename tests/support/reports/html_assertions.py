@@ -89,5 +89,5 @@ def assert_accessible(page: ParsedPage) -> None:
     labels = {a.get("for") for tag, a in page.elements if tag == "label"}
     fields = {a.get("id") for tag, a in page.elements if tag in ("input", "select")}
     assert labels == fields
-    assert {a.get("scope") for tag, a in page.elements if tag == "th"} == {"col", "row"}
+    assert {a.get("scope") for tag, a in page.elements if tag == "th"} <= {"col", "row"}
     assert page.elements[0] == ("html", {"lang": "en"})

@@ -82,6 +82,7 @@ def test_a_finished_scan_has_exactly_the_documented_shape(
             "notSupported": 1,
             "skipped": 0,
             "masked": 0,
+            "findingsBySeverity": {"critical": 0, "high": 1, "medium": 0, "low": 0},
         },
     }
 
@@ -133,6 +134,7 @@ def test_failed_scan_has_error_and_no_results(failure_report: Factory) -> None:
     assert stored["error"] == {"class": "StateNotFound", "message": "There is no state for Shop."}
     assert stored["exitStatus"] == 1
     assert stored["findings"] == stored["resources"] == []
+    assert set(stored["summary"].pop("findingsBySeverity").values()) == {0}
     assert set(stored["summary"].values()) == {0}
 
 

@@ -10,8 +10,9 @@ from datetime import timedelta
 import jsonschema
 import pytest
 
+from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateUnreadable
-from driftwarden.core.model import SeverityLevel, StackId, StackRef
+from driftwarden.core.model import Outcome, SeverityLevel, StackId, StackRef
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
@@ -24,6 +25,7 @@ from driftwarden.fleet.report.document import (
     UnwatchedItem,
     build_fleet_report,
 )
+from driftwarden.fleet.report.edits import describe_total
 from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.fleet.report.rows import build_row, build_unscanned_row
 from driftwarden.reports.document import ScanReport
@@ -44,6 +46,7 @@ from tests.support.reports.html_assertions import (
     assert_self_contained,
     assert_strict_csp,
 )
+from tests.support.reports.views import make_finding
 
 NOW = START + timedelta(days=1)
 HOSTILE_TEXT = "x\x1b[31m</script><img src=x onerror=alert(1)>"
@@ -133,6 +136,30 @@ def test_report_with_a_corrupt_row_is_rejected(report: FleetReport, valid: bytes
         FleetReport.parse(report.to_json_bytes().replace(valid, corrupt, 1))
 
 
+def test_total_says_that_a_stack_is_nested() -> None:
+    report = build_fleet_report([_make_row("Shop"), _make_row("Shop~Child")], now=NOW)
+    assert describe_total(report) == "No open findings in 2 stacks (including 1 nested stack)."
+
+
+def test_total_does_not_call_an_unscanned_stack_clean() -> None:
+    report = build_fleet_report([_make_row("Shop", problem="Denied.")], now=NOW)
+    assert describe_total(report) == "No open findings, but not everything could be checked."
+
+
+def test_policy_that_lost_a_grant_is_partly_undone(timeline: ScanTimeline) -> None:
+    grants = [
+        {"Effect": "Allow", "Principal": {"AWS": digit * 12}, "Action": "sts:AssumeRole"} for digit in "89"
+    ]
+    for statements in (grants, grants[:1]):
+        change = Difference(
+            path=("AssumeRolePolicyDocument",), expected={"Statement": []}, live={"Statement": statements}
+        )
+        timeline.scan(make_finding(Outcome.DRIFTED, "Role", "AWS::IAM::Role", changes=(change,)))
+        page = render_fleet_page(build_fleet_report([build_row(timeline.history)], now=NOW), str)
+        assert (b">partly undone: " in page) is (len(statements) == 1)
+    assert timeline.history.findings[0].status.is_partly_undone
+
+
 class TestHtmlPage:
     def test_is_self_contained_and_accessible(self, report: FleetReport) -> None:
         page = ParsedPage(render_fleet_page(report, "#{}".format).decode())
@@ -148,7 +175,7 @@ class TestHtmlPage:
 
     def test_lists_coverage_gaps(self, report: FleetReport) -> None:
         text = render_fleet_page(report, "#{}".format).decode()
-        assert "account <b>sandbox</b>" in text
+        assert "sandbox, account 444455556666" in text
         assert "the role cannot be assumed" in text
         assert "<b>2</b> without owner" in text
 
@@ -159,16 +186,21 @@ class TestHtmlPage:
         ]
         text = render_fleet_page(build_fleet_report(rows, now=NOW), "#{}".format).decode()
         assert "<b>4</b> critical" in text
-        assert "Medium: 4 findings in 3 groups" in text
-        assert text.count("changed from 30 to 60") == text.count("2 findings in 2 stacks of 1 account") == 1
-        assert all(f'<pre class="live">&#34;{letter * 50}&#34;' in text for letter in "xy")
+        assert re.findall(r"\d times, in [^<]*", text) == [
+            "4 times, in 4 stacks of 1 account: A, B, C and 1 more",
+            "2 times, in 2 stacks of 1 account: A, B",
+        ]
+        assert all(f'<span class="live">+ &#34;{letter * 50}&#34;' in text for letter in "xy")
         assert text.count("driftwarden explain") == 1
 
     def test_counts_what_it_omits(self, report: FleetReport, monkeypatch: pytest.MonkeyPatch) -> None:
         for name, value in (("MAX_ROWS", 2), ("_MAX_FINDINGS", 5), ("_MAX_EXAMPLES", 3)):
             monkeypatch.setattr(fleet_pages, name, value)
         first = report.stacks[0].findings[0]
-        report.stacks[0].findings.extend(9 * [first] + [replace(first, variant=v) for v in "abc"])
+        for number, variant in enumerate(9 * [first.variant] + ["a", "b", "c"]):
+            report.stacks[0].findings.append(
+                replace(first, id=str(number), logical_id=str(number), variant=variant)
+            )
         text = render_fleet_page(report, "#{}".format).decode()
         assert re.findall(r"(\d+) more are not shown", text) == ["7", "2"]
         assert "2 more stacks are in the JSON document, 1 of them with findings" in text

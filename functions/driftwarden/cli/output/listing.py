@@ -3,9 +3,9 @@
 Example:
     stack Shop  account 111122223333  region eu-west-1
 
-    high  the table was deleted
-          Orders
-          022bb9bfc733-95bb9161abb3197d21bb9606  seen for 3h  by ana
+    HIGH  the table was deleted
+          Orders (AWS::DynamoDB::Table orders)
+            022bb9bfc733-95bb9161abb3197d21bb9606
 """
 
 from __future__ import annotations

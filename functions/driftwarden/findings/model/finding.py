@@ -40,6 +40,7 @@ from driftwarden.reports.description import (
 from driftwarden.reports.display import format_suppression
 from driftwarden.reports.records import Record, StoredSuppression
 from driftwarden.reports.sentence import summarize_path
+from driftwarden.reports.storage.keys import build_html_key, build_report_key
 
 EVENT_HISTORY_LAG: Final = timedelta(minutes=15)
 """How long CloudTrail event history is given to show a write. It usually takes five minutes (User Guide)."""
@@ -195,6 +196,12 @@ class TrackedFinding:
         """Return the id that names the finding in commands."""
         return self.masked_id or compute_finding_id(stack, self.logical_id, self.path)
 
+    def get_page_key(self, stack: StackId) -> str:
+        """Return the key of the page of the last scan that reported the finding, or "" if it is unknown."""
+        if not self.timeline.scan_id:
+            return ""
+        return build_html_key(build_report_key(stack, self.timeline.last_seen, self.timeline.scan_id))
+
     def to_finding(self, stack: StackId) -> Finding:
         """Return the finding as a report would list it, but without its values."""
         return Finding(
@@ -333,6 +340,7 @@ class TrackedFinding:
             count=self.timeline.count,
             who=self.attribution.who,
             tool_role=self.tool_role,
+            is_partly_undone=self.is_partly_undone,
             earlier_writers=self.attribution.earlier_writers,
         )
 

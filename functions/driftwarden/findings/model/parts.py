@@ -48,6 +48,7 @@ class ValueDetails:
         summary: See `summarize_finding`. Empty once the finding closed. Use `TrackedFinding.description`.
         excerpts: The `path` of the part that differs, and its `expected` and `live` value as shortened
             JSON. An absent value is omitted. Empty once the finding closed.
+        policy_diff: For a policy, the first lines of `format_diff`. Empty once the finding closed.
         variant: Hash of the path and the value without the resource's own names, to compare stacks.
         other_accounts: The first ids of other AWS accounts that only the live value names.
         gaps: For an incomplete scan, a hash of each gap (see `tracking/gaps.py`).
@@ -58,6 +59,7 @@ class ValueDetails:
 
     summary: str = ""
     excerpts: dict[str, str] = field(default_factory=dict)
+    policy_diff: str = ""
     variant: HexHash = ""
     other_accounts: tuple[str, ...] = ()
     gaps: tuple[HexHash, ...] = ()

@@ -26,7 +26,7 @@ def close_finding(finding: TrackedFinding, state: FindingState, now: str) -> Tra
     return replace(
         finding,
         state=state,
-        value=replace(finding.value, summary="", excerpts={}),
+        value=replace(finding.value, summary="", excerpts={}, policy_diff=""),
         timeline=replace(finding.timeline, since=now),
     )
 

@@ -9,6 +9,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
+from driftwarden.compare.severity.policies import find_statements
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.finding_ids import compute_finding_key
@@ -42,10 +43,12 @@ from driftwarden.findings.tracking.gaps import describe_gaps
 from driftwarden.findings.tracking.grants import hash_grants
 from driftwarden.reports.display import SIDES, sort_findings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.narrowing import narrow_change
+from driftwarden.reports.narrowing import narrow_change, to_display_value
 from driftwarden.reports.sentence import summarize_finding
+from driftwarden.reports.value_diff import format_diff
 from driftwarden.version import __version__
 
+_MAX_DIFF_LINES: Final = 24
 _MAX_OTHER_ACCOUNTS: Final = 10
 _ACCOUNT_ID: Final = re.compile(
     r'(?<=[":])(?:\d{12}|o-[a-z0-9]{10,32})(?=[\\":./])'  # Alone, or in an ARN
@@ -104,6 +107,7 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
         value=ValueDetails(
             summary=summarize_finding(finding),
             excerpts=_build_excerpts(finding),
+            policy_diff=_build_policy_diff(finding),
             variant=_hash_variant(finding, document),
             other_accounts=_list_other_accounts(finding, document.account),
             grants=hash_grants(finding),
@@ -154,6 +158,19 @@ def _build_excerpts(finding: Finding) -> dict[str, str]:
     if not path:
         return {}
     return excerpts | {"path": shorten_middle(format_path(path), MAX_EXCERPT_LENGTH)}
+
+
+def _omit_policy_diff(_finding: Finding) -> str:
+    return ""
+
+
+@fall_back_to(_omit_policy_diff)
+def _build_policy_diff(finding: Finding) -> str:
+    """Pages that are rendered from histories need this, because an excerpt has no room for a statement."""
+    if not (find_statements(finding.expected) or find_statements(finding.live)):
+        return ""
+    lines = format_diff(to_display_value(finding.expected), to_display_value(finding.live), _MAX_DIFF_LINES)
+    return "\n".join(shorten_middle(line, MAX_EXCERPT_LENGTH) for line in lines)
 
 
 def start_revisions(key: str, document: ScanReport) -> Revisions:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
 from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.formatting.timestamps import format_time, parse_timestamp
 from driftwarden.core.rules.exclusions import Exclusion, find_exclusion
 from driftwarden.findings.notices.rules import IGNORE_EFFECT, RuleRecord
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
@@ -136,6 +136,6 @@ def _find_stopped_fleets(
             last_run = summaries[key].generated_at
             if now - parse_timestamp(last_run) <= 2 * timedelta(minutes=fleet.interval_minutes):
                 continue
-            problem += f" since {last_run}"
+            problem += f" since {format_time(last_run)}"
         reason = f"{problem}, so stacks may be missing or outdated."
         yield UnreadableSource(source=f"fleet {fleet.name}", reason=reason)

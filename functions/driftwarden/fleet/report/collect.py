@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
-from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.formatting.timestamps import format_time, parse_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
@@ -35,12 +35,14 @@ _TOO_LARGE: Final = (
     "Its account has too many findings for the fleet to summarize, so this stack's alerts wait. "
     "List them with `driftwarden status`, and fix them or exclude stacks."
 )
-_ROW_FORMAT: Final = "4"
+_ROW_FORMAT: Final = "5"
 """Raise it when rows get a field, so that those that an earlier release cached are built again."""
 
 
 class StoredResults:
     """A listing of the finding histories and latest reports. It takes two requests per 1,000 stacks.
+
+    A caller that may only read histories turns off `reads_reports`.
 
     Attributes:
         modified: When each scanned stack's results were last written.
@@ -49,11 +51,15 @@ class StoredResults:
         PublishError: An S3 request failed.
     """
 
-    def __init__(self, reports: ReportBucket) -> None:
+    def __init__(self, reports: ReportBucket, *, reads_reports: bool = True) -> None:
         self._reports = reports
+        self._reads_reports = reads_reports
         self._entries: dict[StackId, list[dict[str, Any]]] = {}
         # The history must come first, because `_get_history_entry` takes a stack's first entry.
-        for prefix in (HISTORIES, LATEST):
+        prefixes = [HISTORIES]
+        if reads_reports:
+            prefixes.append(LATEST)
+        for prefix in prefixes:
             for entry in reports.list_objects(prefix):
                 if stack := parse_stack_key(entry["Key"], prefix):
                     self._entries.setdefault(stack, []).append(entry)
@@ -123,6 +129,8 @@ class StoredResults:
     def load_history(self, stack: StackId) -> FindingHistory:
         """Load the history of a stack in `modified`, and apply the latest report if the history lacks it."""
         history = load_supported_history(self._reports, stack).record
+        if not self._reads_reports:
+            return history
         is_recent = self.modified[stack] - self._get_history_entry(stack)["LastModified"] <= _PUBLISH_TIME
         if history.last_scan and is_recent:
             return history
@@ -170,4 +178,6 @@ def _check_age(row: StackRow, now: datetime) -> StackRow:
     limit = 2 * timedelta(minutes=row.interval_minutes or _DEFAULT_INTERVAL_MINUTES)
     if row.destroyed_at or now - parse_timestamp(row.scanned_at) <= limit:
         return row
-    return mark_not_scanned(row, f"Scheduled scans are overdue; the result is from {row.scanned_at}.")
+    return mark_not_scanned(
+        row, f"Scheduled scans are overdue; the result is from {format_time(row.scanned_at)}."
+    )

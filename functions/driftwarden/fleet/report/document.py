@@ -26,7 +26,7 @@ from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.reports.document import ToolInfo
-from driftwarden.reports.records import Record
+from driftwarden.reports.records import Record, StoredActor, StoredSuppression
 from driftwarden.version import __version__
 
 _STACK_LIST: Final = re.compile(rb'\n  "stacks": (\[\n.*?\n  \])', re.DOTALL)
@@ -44,12 +44,19 @@ class FindingRow:
         reason: Why it has its severity.
         excerpts: The `path` of the part that differs, and its `expected` and `live` value as shortened,
             redacted JSON. An absent value is omitted. Empty for a deletion, and if none was stored.
+        policy_diff: For a policy, the first lines of its indented diff.
+        other_accounts: The AWS accounts that only the live value names.
+        changed_at: When it got its value or state, unless that is `firstSeen`.
         variant: Equal for findings with the same path and live value, apart from their own names.
         report_key: Key of the page of the last scan that reported it, unless that is the stack's `reportKey`.
         state: Its lifecycle state. `unknown` means that the last scan could not check it.
         author: Who made the edit, according to CloudTrail, with any doubt: `possibly ann or bob`.
+        who: The write behind `author`.
+        is_author_late: The last scan came too early for CloudTrail to show the author.
+        is_partly_undone: The author only removed some of a policy's added access.
         request: The open revert request. Only `driftwarden status` sets it.
         suppression: Who accepted it or which rule ignores it, why, and until when.
+        suppressed_by: The same, as fields.
     """
 
     id: str
@@ -59,17 +66,26 @@ class FindingRow:
     path: str = ""
     type: str = ""
     construct_path: str = ""
+    physical_id: str = ""
     rule: str = ""
     summary: str = ""
     reason: str = ""
     excerpts: dict[str, str] = field(default_factory=dict)
+    policy_diff: str = ""
+    other_accounts: tuple[str, ...] = ()
     variant: str = ""
     report_key: str = ""
     first_seen: str
+    changed_at: str = ""
     author: str = ""
+    who: StoredActor | None = None
+    earlier_writers: tuple[str, ...] = ()
+    is_author_late: bool = False
+    is_partly_undone: bool = False
     revertible: bool = True
     request: str = ""
     suppression: str = ""
+    suppressed_by: StoredSuppression | None = None
 
     def __post_init__(self) -> None:
         # One cause, such as a tag, gives thousands of findings the same excerpts.

@@ -20,8 +20,10 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.fleet.report.collect import StoredResults
 from driftwarden.fleet.report.document import FleetReport, StackRow
+from driftwarden.fleet.report.edits import convert_row
 from driftwarden.fleet.report.page import render_fleet_page
-from driftwarden.reports.display import format_location
+from driftwarden.fleet.report.rows import build_finding_row
+from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import html
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
@@ -94,14 +96,25 @@ def _apply_history(scan: ScanReport, history: FindingHistory) -> tuple[ScanRepor
             if not (finding.suppression.is_exception and has_later_scan):
                 findings.append(finding)
         elif key in closed:
-            ended.append(f"{format_location(finding)}: {closed[key].state} at {closed[key].timeline.since}")
+            ended.append(_describe_ended(finding, closed[key]))
         else:
             findings.append(finding)
 
-    others = [
-        (_copy_state(item.to_finding(scan.stack_id), item), item.description) for item in current.values()
-    ]
+    others = [convert_row(build_finding_row(history, item)) for item in current.values()]
     return scan.model_copy(update={"findings": findings}), html.FindingUpdates(others, ended)
+
+
+def _describe_ended(finding: Finding, tracked: TrackedFinding) -> FindingDetails:
+    return FindingDetails(
+        id="",  # No command acts on it any more.
+        resource=tracked.resource_name,
+        path=tracked.path,
+        severity=finding.severity,
+        summary=tracked.description,
+        seen_at=tracked.timeline.since,
+        end_reason=tracked.end_reason or tracked.state,
+        remains_live=tracked.closure.remains_live,
+    )
 
 
 def _has_same_value(scan: ScanReport, finding: Finding, tracked: TrackedFinding) -> bool:

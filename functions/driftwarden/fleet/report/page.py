@@ -1,94 +1,134 @@
-"""The fleet report as a self-contained HTML page, with identical findings grouped."""
+"""The fleet report as a self-contained HTML page, with identical edits grouped."""
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Callable, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final
 
-from driftwarden.core.advice import format_cli_command
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.core.formatting.names import format_count
-from driftwarden.core.formatting.timestamps import format_age
-from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import SeverityLevel
-from driftwarden.fleet.report.document import GOOD, LEVELS, FindingRow, FleetReport, StackRow
-from driftwarden.reports.sentence import find_further_reason, remove_details
+from driftwarden.core.formatting.names import format_count, join_names, truncate_list
+from driftwarden.core.grouping import group_by
+from driftwarden.fleet.report.document import GOOD, LEVELS, FleetReport, UnwatchedItem
+from driftwarden.fleet.report.edits import StackEdit, describe_total, list_edits
+from driftwarden.reports.display import format_gap_count, format_levels
+from driftwarden.reports.page_parts import Row, TextList, lay_out_entry
+from driftwarden.reports.storage.keys import build_fleet_key
 
 MAX_ROWS: Final = 1_000
 """Groups per severity, and entries per other list. It keeps the page responsive in a browser."""
 _MAX_FINDINGS: Final = 10_000
 _MAX_EXAMPLES: Final = 10
-"""If a page has more than `_MAX_FINDINGS`, each group lists only this many."""
+"""If a page has more than `_MAX_FINDINGS`, each group lists only this many edits."""
+_MAX_NAMES: Final = 3
 
 
-class _Group(NamedTuple):
-    """Findings with the same severity, sentence and live value, oldest first."""
-
-    finding: FindingRow
-    members: list[tuple[StackRow, FindingRow]]
-    stacks: int
-    accounts: list[str]
-
-
-def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> bytes:
+def render_fleet_page(
+    report: FleetReport, get_url: Callable[[str], str], fleets: Sequence[str] = ()
+) -> bytes:
     """Render a fleet report as UTF-8 HTML.
 
     Args:
         report: The report. The page counts the entries that it has no room for.
-        get_url: Converts a `report_key` to a link, or to "" if there is none.
+        get_url: Converts a key of the reports bucket to a link, or to "" if there is none.
+        fleets: The fleets whose stacks the report lacks. The page links to theirs.
     """
     # Imported lazily: only HTML output needs the template engine.
     from driftwarden.reports.html_page import render_page
 
-    findings = report.list_findings()
-    suppressed = report.list_suppressed()
+    counts = Counter(finding.severity for stack in report.stacks for finding in stack.findings)
+    suppressed_count = sum(len(stack.suppressed) for stack in report.stacks)
     max_members = _MAX_FINDINGS
-    if len(findings) + len(suppressed) > _MAX_FINDINGS:
+    if counts.total() + suppressed_count > _MAX_FINDINGS:
         max_members = _MAX_EXAMPLES
+    deployment = next((stack.deployment for stack in report.stacks if stack.scanned_at), DEFAULT_DEPLOYMENT)
     return render_page(
         "fleet.html.j2",
         report=report,
-        findings=findings,
-        counts=Counter(finding.severity for _, finding in findings),
-        groups=_group_findings(findings),
-        suppressed_count=len(suppressed),
-        suppressed=_group_findings(suppressed),
+        total=describe_total(report),
+        counts=counts,
+        suppressed_count=suppressed_count,
+        fleet_urls={name: get_url(build_fleet_key(name, "latest.html")) for name in fleets},
+        uncompared=[
+            part._replace(items=truncate_list(part.items, MAX_ROWS)) for part in _iter_uncompared(report)
+        ],
+        open_groups=_group_edits(list_edits(report)),
+        suppressed_groups=_group_edits(list_edits(report, suppressed=True)),
         max_rows=MAX_ROWS,
         max_members=max_members,
-        remove_details=remove_details,
-        find_further_reason=find_further_reason,
-        severities=list(SeverityLevel),
-        levels=LEVELS,
+        stack_levels=LEVELS,
         good=GOOD,
         get_url=get_url,
+        lay_out=partial(_lay_out, get_url=get_url),
+        describe_group=_describe_group,
         compute_key=compute_finding_key,
-        find_tool=find_managing_tool,
-        format_age=partial(format_age, now=report.generated_at),
-        format_command=format_cli_command,
-        format_count=format_count,
-        format_coverage=_format_coverage,
+        format_command=partial(format_cli_command, deployment),
+        format_gap_count=format_gap_count,
+        format_levels=format_levels,
     )
 
 
-def _group_findings(pairs: Sequence[tuple[StackRow, FindingRow]]) -> list[_Group]:
-    """Return the groups by severity, and then the largest first."""
-    identical = defaultdict(list)
-    for stack, finding in pairs:
-        identical[finding.severity, finding.summary, finding.variant].append((stack, finding))
-
-    groups = []
-    for members in identical.values():
-        _, oldest = members[0]
-        stacks = {stack.stack_id for stack, _ in members}
-        accounts = sorted({stack.account for stack, _ in members})
-        groups.append(_Group(finding=oldest, members=members, stacks=len(stacks), accounts=accounts))
-    return sorted(groups, key=lambda group: (group.finding.severity.rank, -len(group.members)))
+def _group_edits(edits: Sequence[StackEdit]) -> list[list[list[StackEdit]]]:
+    """Return, for each severity, the groups of identical edits. The largest is first."""
+    by_level = group_by(edits, lambda edit: edit.findings[0].severity)
+    return [
+        sorted(group_by(own, _identify_values).values(), key=len, reverse=True) for own in by_level.values()
+    ]
 
 
-def _format_coverage(checked: int | None, resources: int | None) -> str:
-    """Format as `48 of 50`. A rounded percentage would show 999 of 1,000 as complete."""
-    if checked is None or resources is None:
-        return ""
-    return f"{checked:,} of {resources:,}"
+def _identify_values(edit: StackEdit) -> tuple[object, ...]:
+    return tuple(sorted((row.summary, row.variant, row.is_partly_undone) for row in edit.findings))
+
+
+def _describe_group(edits: Sequence[StackEdit]) -> str:
+    """Return `4 times, in 2 stacks of 1 account: Shop, Blog`."""
+    stacks = dict.fromkeys(edit.stack.stack_id for edit in edits)
+    accounts = format_count(len({stack.account for stack in stacks}), "account")
+    names = join_names(list(dict.fromkeys(stack.name for stack in stacks)), _MAX_NAMES)
+    return f"{len(edits):,} times, in {format_count(len(stacks), 'stack')} of {accounts}: {names}"
+
+
+def _lay_out(edit: StackEdit, get_url: Callable[[str], str]) -> Row:
+    keys = filter(None, (edit.findings[0].report_key, edit.stack.report_key))
+    url = next(filter(None, map(get_url, keys)), "")
+    row = lay_out_entry(edit.describe(), {"Report": url}, edit.stack.stack_id)
+    if edit.stack.owner:
+        row.footnote = f"Owner: {edit.stack.owner}"
+    return row
+
+
+def _iter_uncompared(report: FleetReport) -> Iterator[TextList]:
+    """Yield everything in which drift may have gone unnoticed, most important first."""
+    sources = list(dict.fromkeys(item.source for item in report.unreadable))
+    reasons = [f"{item.source}: {item.reason}" for item in report.unreadable]
+    yield TextList(f"{join_names(sources, 1)} (not readable)", reasons, is_urgent=True)
+
+    failed = [f"{row.stack_id.description}: {row.problem}" for row in report.stacks if row.problem]
+    yield TextList(f"{format_count(len(failed), 'stack')} without a current scan", failed, is_urgent=True)
+
+    gaps = [f"{row.stack_id.description}: {gap}" for row in report.stacks for gap in row.list_gaps()]
+    yield TextList(format_gap_count(sum(row.gap_count for row in report.stacks)), gaps)
+
+    unchecked = [
+        f"{row.stack_id.description}: {finding.location}"
+        for row in report.stacks
+        for finding in row.findings
+        if finding.status == "unchecked"
+    ]
+    yield TextList(format_count(len(unchecked), "open finding"), unchecked)
+
+    for kind, items in group_by(report.unwatched, lambda item: item.kind).items():
+        yield TextList(format_count(len(items), f"unwatched {kind}"), list(map(_describe_unwatched, items)))
+
+    exclusions = [f"{item.scope}: {item.reason}" for item in report.exclusions]
+    yield TextList(f"the stacks of {format_count(len(exclusions), 'exclusion')}", exclusions, is_urgent=True)
+
+    destroyed = [row.stack_id.description for row in report.destroyed]
+    yield TextList(f"any retained resources of {format_count(len(destroyed), 'destroyed stack')}", destroyed)
+    yield TextList(f"possibly more ({format_count(len(report.warnings), 'warning')})", report.warnings)
+
+
+def _describe_unwatched(item: UnwatchedItem) -> str:
+    return ", ".join(filter(None, (item.name, item.region, f"account {item.account}")))

@@ -12,9 +12,8 @@ from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, Tr
 from driftwarden.findings.model.history import FindingHistory, LastScan
 from driftwarden.fleet.report.document import FindingRow, StackRow
 from driftwarden.notifications.updates import list_updates
-from driftwarden.reports.display import format_suppression
+from driftwarden.reports.description import describe_suppression
 from driftwarden.reports.document import ScannerInfo
-from driftwarden.reports.storage.keys import build_html_key, build_report_key
 
 
 def build_row(history: FindingHistory) -> StackRow:
@@ -44,8 +43,8 @@ def build_row(history: FindingHistory) -> StackRow:
         problem=problem,
         report_key=last.report_key,
         destroyed_at=history.destroyed_at,
-        findings=[_build_finding_row(history, f) for f in findings if f.logical_id != SCAN_FAILURE_ID],
-        suppressed=[_build_finding_row(history, finding) for finding in history.suppressed],
+        findings=[build_finding_row(history, f) for f in findings if f.logical_id != SCAN_FAILURE_ID],
+        suppressed=[build_finding_row(history, finding) for finding in history.suppressed],
         gaps=last.gaps,
         gap_count=last.gap_count,
         deployment=scanner.deployment,
@@ -59,7 +58,8 @@ def build_row(history: FindingHistory) -> StackRow:
     )
 
 
-def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:
+def build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:
+    """Build the row of an open or suppressed finding."""
     variant = ""
     if not finding.is_scan_health:
         variant = finding.value.variant or finding.live_hash
@@ -72,7 +72,10 @@ def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> Find
         author = append_earlier_writers(author or "someone unknown", earlier)
     suppression = ""
     if finding.suppression:
-        suppression = format_suppression(finding.suppression)
+        suppression = describe_suppression(finding.suppression)
+    changed_at = ""
+    if finding.timeline.since != finding.timeline.first_seen:
+        changed_at = finding.timeline.since
 
     return FindingRow(
         id=history.get_id(finding),
@@ -82,25 +85,31 @@ def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> Find
         path=finding.path,
         type=finding.type,
         construct_path=finding.resource.construct_path,
+        physical_id=finding.resource.physical_id,
         rule=finding.assessment.rule,
         summary=finding.description,
         reason=finding.assessment.reason,
         excerpts=finding.value.excerpts,
+        policy_diff=finding.value.policy_diff,
+        other_accounts=finding.value.other_accounts,
         variant=variant,
         report_key=_find_earlier_page(history, finding),
         first_seen=finding.timeline.first_seen,
+        changed_at=changed_at,
         author=author,
+        who=finding.attribution.who,
+        earlier_writers=earlier,
+        is_author_late=finding.is_author_late,
+        is_partly_undone=finding.is_partly_undone,
         revertible=finding.assessment.revertible and not finding.is_scan_health,
         suppression=suppression,
+        suppressed_by=finding.suppression,
     )
 
 
 def _find_earlier_page(history: FindingHistory, finding: TrackedFinding) -> str:
     """Return the key of the last page that shows the finding, unless that is the stack's latest page."""
-    timeline = finding.timeline
-    if not timeline.scan_id:
-        return ""
-    page = build_html_key(build_report_key(history.stack_id, timeline.last_seen, timeline.scan_id))
+    page = finding.get_page_key(history.stack_id)
     if history.last_scan and page == history.last_scan.report_key:
         return ""
     return page

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from driftwarden.compare.severity.revert_concerns import is_plain_weakening
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command, format_stack_command
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.installation import advise_change
@@ -110,19 +109,13 @@ def _list_leading_steps(outline: Outline, document: AlertDocument, deployment: s
 
 
 def _select_reverted(document: AlertDocument, report: ScanReport, commands: StackCommands) -> list[str]:
-    """Return the shown ids of the leading edit that one revert may cover, starting with the leading one.
-
-    An id lifts the gate's guard against undoing containment, so any other edit gets none.
-    """
+    """Return the shown ids of the leading edit that one revert may cover, starting with the leading one."""
     entry = list_blocks(document)[0].entry
     if entry is None:
         return []
     reported = {finding.id: finding for finding in report.findings if not finding.suppression}
-    ids = []
-    for shown in entry.findings[:MAX_SHOWN_FINDINGS]:
-        finding = reported.get(shown.id)
-        if finding and not commands.find_revert_advice(finding) and is_plain_weakening(finding):
-            ids.append(finding.id)
+    shown = [reported[item.id] for item in entry.findings[:MAX_SHOWN_FINDINGS] if item.id in reported]
+    ids = [finding.id for finding in commands.select_reverted(shown)]
     if document.leading_finding not in ids:
         return []
     return ids

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import hashlib
+import sys
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple, get_args
 
@@ -43,7 +44,10 @@ class LineKey(NamedTuple):
 
 
 class DigestEntry(NamedTuple):
-    """A change or an open finding. `at` is when a scan first saw it."""
+    """A change or an open finding. `at` is when a scan first saw it.
+
+    Only an open finding has the `page_key` of its report, and a `policy_diff`.
+    """
 
     at: str
     action: DigestAction
@@ -55,6 +59,8 @@ class DigestEntry(NamedTuple):
     rule: str
     authors: tuple[str, ...]
     certainty: Certainty
+    page_key: str = ""
+    policy_diff: str = ""
 
 
 @dataclass(slots=True)
@@ -100,6 +106,8 @@ class Digest:
         parts: The parts of the queue that concern it, including those that it has received.
         critical_values: The result of `hash_value` for each of its open critical findings.
         checked_stacks: The stacks whose open findings it has. Of any other, each finding may be open.
+        open_entries: Those open findings, by id.
+        report_keys: The key of each stack's last report.
     """
 
     lines: dict[LineKey, Line] = field(default_factory=dict)
@@ -108,6 +116,8 @@ class Digest:
     parts: set[BatchPart] = field(default_factory=set)
     critical_values: set[str] = field(default_factory=set)
     checked_stacks: set[StackId] = field(default_factory=set)
+    open_entries: dict[str, DigestEntry] = field(default_factory=dict)
+    report_keys: dict[StackId, str] = field(default_factory=dict)
 
     @property
     def has_open_findings(self) -> bool:
@@ -118,6 +128,8 @@ class Digest:
         if key not in self.lines:
             self.lines[key] = Line(key)
         self.lines[key].entries.append(entry)
+        if entry.action == "open":
+            self.open_entries[entry.finding_id] = entry
 
     def select_problems(self, *, is_weekly: bool) -> list[ProblemGroup]:
         """List the problems that are due, lost watch first."""
@@ -130,17 +142,14 @@ class Digest:
             for key, line in self.lines.items()
             if is_weekly or key.section != "open" or key.level is SeverityLevel.CRITICAL
         ]
-        entries = (entry for line in self.lines.values() for entry in line.entries)
-        open_levels = {entry.finding_id: entry.severity for entry in entries if entry.action == "open"}
         for line in due:
-            line.is_open = line.section != "ends" and any(
-                self._may_be_open(entry, open_levels) for entry in line.entries
-            )
+            line.is_open = line.section != "ends" and any(map(self.may_be_open, line.entries))
         return sorted(due, key=_rank_line)
 
-    def _may_be_open(self, entry: DigestEntry, open_levels: Mapping[str, SeverityLevel]) -> bool:
-        if level := open_levels.get(entry.finding_id):
-            return level.is_at_least(entry.severity)
+    def may_be_open(self, entry: DigestEntry) -> bool:
+        """Return whether an entry's finding may still be open, with at least the entry's severity."""
+        if current := self.open_entries.get(entry.finding_id):
+            return current.severity.is_at_least(entry.severity)
         return entry.stack not in self.checked_stacks
 
 
@@ -199,6 +208,8 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
         rule=finding.assessment.rule,
         authors=authors,
         certainty=certainty,
+        page_key=sys.intern(finding.get_page_key(stack)),
+        policy_diff=sys.intern(finding.value.policy_diff),
     )
     resource_type = _get_line_type(finding.type, finding.path)
     reason = f"{finding.assessment.reason} {accounts}{doubt}"

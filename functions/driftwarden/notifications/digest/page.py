@@ -2,23 +2,28 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Final
 
 from driftwarden.core.advice import format_cli_command
+from driftwarden.core.finding_status import CERTAINTIES
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.notifications.alert.model import DigestSection
 from driftwarden.notifications.alert.text_digest import SECTIONS
-from driftwarden.notifications.digest.lines import DigestEntry, Line
+from driftwarden.notifications.digest.document import DigestMessage
+from driftwarden.notifications.digest.lines import Digest, DigestEntry, Line
+from driftwarden.reports.description import describe_author, describe_drift, describe_level, summarize_edit
 from driftwarden.reports.html_page import render_page
-from driftwarden.reports.sentence import remove_details
+from driftwarden.reports.page_parts import Change, Event, Row, TextList
+from driftwarden.reports.storage.keys import STATUS_PAGE_KEY
 
-MAX_OPEN_FINDINGS: Final = 1_000
+MAX_OPEN_EDITS: Final = 1_000
 """`status` has the others. Changes have no limit, because nothing else lists them."""
+_VERBS: Final = {"set": "Changed", "attributed": "Already alerted", "stackDeleted": "Stack deleted"}
 
 
 @dataclass(slots=True)
@@ -27,60 +32,133 @@ class _Item:
 
     Attributes:
         leading: The entry whose summary is the heading.
-        events: All its entries, each with its author.
+        events: All its entries.
     """
 
     section: DigestSection
     path: str
     leading: DigestEntry
-    events: list[tuple[DigestEntry, str]] = field(default_factory=list)
+    is_open: bool
+    events: list[DigestEntry] = field(default_factory=list)
+
+    @property
+    def is_suppressed(self) -> bool:
+        return not self.is_open and self.events[-1].action in ("accepted", "ignored")
 
 
 def render_digest_page(
-    deployment: str, day: str, lines: Sequence[Line], problems: Sequence[str], unreadable: Sequence[str]
+    message: DigestMessage, digest: Digest, day: str, get_url: Callable[[str], str]
 ) -> bytes:
     """Render a digest as UTF-8 HTML.
 
     Args:
-        deployment: The deployment's name.
+        message: The lines and problems that are due.
+        digest: Their source, which also knows the present state of their findings.
         day: The digest's day, as `YYYY-MM-DD`.
-        lines: The result of `Digest.select_lines`.
-        problems: A text about each open problem, with all its stacks.
-        unreadable: A sentence about each object that could not be read.
+        get_url: Converts a key of the reports bucket to a link.
     """
-    items = _list_items(lines)
-    sections = group_by(items, lambda item: item.section)
-    counts = Counter(item.section for item in items)
+    items = _list_items(message.lines, digest)
+    sections = group_by(group_by(items, _identify_edit).values(), lambda edit: edit[0].section)
+    counts = {name: len(edits) for name, edits in sections.items()}
     if "open" in sections:
-        sections["open"] = sections["open"][:MAX_OPEN_FINDINGS]
+        sections["open"] = sections["open"][:MAX_OPEN_EDITS]
+    problems = [group.describe(message.labels, len(group.stacks)) for group in message.problems]
     return render_page(
         "digest.html.j2",
-        deployment=deployment,
+        deployment=message.deployment,
         day=day,
+        status_url=get_url(STATUS_PAGE_KEY),
         sections=sections,
         counts=counts,
         titles={name: section.title for name, section in SECTIONS.items()},
-        problems=problems,
-        unreadable=unreadable,
-        levels=list(SeverityLevel),
+        problems=[
+            TextList(format_count(len(problems), "open problem"), problems, is_urgent=True),
+            TextList(format_count(len(message.unreadable), "unreadable object"), message.unreadable),
+        ],
         regions=sorted({item.leading.stack.region for item in items}),
-        remove_details=remove_details,
+        lay_out=partial(_lay_out, digest=digest, get_url=get_url),
         format_command=format_cli_command,
     )
 
 
-def _list_items(lines: Sequence[Line]) -> list[_Item]:
+def _list_items(lines: Sequence[Line], digest: Digest) -> list[_Item]:
     items: dict[object, _Item] = {}
     for line in lines:
         section = line.section
-        path = line.key.path
-        if path == UNMANAGED_PATH:
-            path = ""
         for entry in sorted(line.entries, key=lambda entry: (entry.action == "set", entry.at), reverse=True):
             key = (entry.stack, entry.finding_id or entry.summary)
             if key not in items:
-                items[key] = _Item(section, path, entry)
-            items[key].events.append((entry, line.key.author))
+                items[key] = _Item(section, line.key.path, entry, line.is_open and digest.may_be_open(entry))
+            items[key].events.append(entry)
     for item in items.values():
-        item.events.sort(key=lambda event: event[0].at)
+        item.events.sort(key=lambda entry: entry.at)
     return list(items.values())
+
+
+def _identify_edit(item: _Item) -> tuple[object, ...]:
+    entry = item.leading
+    end = ""
+    if item.section == "ends":
+        end = entry.summary
+    rule = entry.rule or entry.finding_id  # Without a rule, nothing shows that two findings belong together.
+    state = (item.section, item.is_open, item.is_suppressed, end)
+    return entry.stack, entry.resource.logical_id, rule, entry.severity, entry.authors, state
+
+
+def _lay_out(edit: Sequence[_Item], digest: Digest, get_url: Callable[[str], str]) -> Row:
+    first = edit[0]
+    entry = first.leading
+    title = _describe_title(edit)
+    author = ""
+    if entry.authors:
+        certainty = max((item.leading.certainty for item in edit), key=CERTAINTIES.index)
+        author = describe_author(entry.authors, certainty)
+    links = {}
+    if key := digest.open_entries.get(entry.finding_id, entry).page_key:
+        links["Report"] = get_url(key)
+    elif key := digest.report_keys.get(entry.stack, ""):
+        links["The stack's last report"] = get_url(key)
+    return Row(
+        level=entry.severity,
+        is_open=first.is_open or first.is_suppressed,
+        rating=describe_level(entry.severity, is_over=not first.is_open, remains_live=first.is_suppressed),
+        title=title,
+        resource=entry.resource,
+        stack=entry.stack,
+        author=author,
+        time=entry.at,
+        changes=[_lay_out_change(item, digest, title) for item in edit],
+        links=links,
+    )
+
+
+def _describe_title(edit: Sequence[_Item]) -> str:
+    first = edit[0]
+    if first.leading.action == "stackDeleted" and not first.leading.finding_id:
+        return "the short-lived stack was deleted"
+    if first.section == "ends":  # The summary of an end says only why it ended.
+        return f"{describe_drift([item.path for item in edit])}: {first.leading.summary}"
+    return summarize_edit(item.leading.summary for item in edit)
+
+
+def _lay_out_change(item: _Item, digest: Digest, title: str) -> Change:
+    entry = item.leading
+    path = item.path
+    if path == UNMANAGED_PATH:
+        path = ""
+    diff = ""
+    if item.is_open:  # Only the live value is stored.
+        diff = digest.open_entries.get(entry.finding_id, entry).policy_diff
+    events = [Event(event.at, event.action, _describe_event(event, item, title)) for event in item.events]
+    return Change(entry.finding_id, path, diff.splitlines(), events)
+
+
+def _describe_event(entry: DigestEntry, item: _Item, title: str) -> str:
+    """Return `Changed, probably by bob: Timeout changed from 3 to 30`, without what the row's head says."""
+    text = _VERBS.get(entry.action, entry.action.capitalize())
+    is_named_above = bool(entry.authors) and len(item.events) == 1
+    if (entry.authors or entry.action in ("set", "undone")) and not is_named_above:
+        text += f", {describe_author(entry.authors, entry.certainty)}"
+    if entry.action != "undone" and not title.endswith(entry.summary):
+        text += f": {entry.summary}"
+    return text

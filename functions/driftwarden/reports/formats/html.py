@@ -2,60 +2,45 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from driftwarden.aws.console import is_console_url
+from driftwarden.core.advice import format_cli_command
 from driftwarden.core.exit_codes import is_checked
-from driftwarden.core.fallback import fall_back_to
-from driftwarden.core.finding_status import FindingStatus
-from driftwarden.core.findings import Finding, GapCause, Kind, ResourceResult, Source
+from driftwarden.core.findings import Finding, GapCause, ResourceResult, Source
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Outcome, SeverityLevel
+from driftwarden.core.formatting.timestamps import format_time
+from driftwarden.core.model import Outcome
+from driftwarden.reports.description import Entry, FindingDetails, ResourceName, describe_edits
 from driftwarden.reports.display import (
-    describe_missing_values,
-    format_actor,
-    format_difference,
-    format_location,
-    format_resource,
+    count_levels,
+    format_gap,
     format_rule_ids,
-    format_suppressed,
-    list_warnings,
     sort_findings,
     sort_gaps,
     sort_suppressed,
     summarize_children,
 )
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.formats.value_diff import DiffLine, format_diff_side
-from driftwarden.reports.sentence import find_further_reason, remove_details, summarize_finding
+from driftwarden.reports.next_steps import NextStep
+from driftwarden.reports.page_parts import Row, TextList, lay_out_entry
 from driftwarden.reports.stack_commands import StackCommands
-
-_EXPECTED_LABELS: Final = {
-    Source.TEMPLATE: "Template",
-    Source.SNAPSHOT: "Snapshot",
-}
-
-
-class _Group(NamedTuple):
-    """A list that the reader can fold, and whether it is open at first."""
-
-    title: str
-    entries: list[str]
-    open: bool = False
 
 
 class FindingUpdates(NamedTuple):
     """What a stack's history adds to its report.
 
     Attributes:
-        others: The open and suppressed findings whose values the report lacks, each with its sentence.
-        ended: A line for each of the scan's findings that has ended since.
+        others: The open and suppressed findings whose values the report lacks.
+        ended: The scan's findings that have ended since.
     """
 
-    others: Sequence[tuple[Finding, str]] = ()
-    ended: Sequence[str] = ()
+    others: Sequence[FindingDetails] = ()
+    ended: Sequence[FindingDetails] = ()
 
 
 _NO_UPDATES: Final = FindingUpdates()
@@ -73,9 +58,11 @@ def render(
     """
     from driftwarden.reports.html_page import render_page
 
-    findings = [finding for scan in scans for finding in sort_findings(scan.findings)]
-    others = sort_findings(finding for finding, _ in updates.others)
-    counts = Counter(finding.severity.level for finding in (*findings, *others))
+    findings = [finding for scan in scans for finding in scan.findings]
+    counts = Counter(count_levels(findings))
+    counts.update(finding.severity.level for finding in updates.others if not finding.suppression)
+    types = {finding.resource_type for finding in findings}
+    types.update(finding.resource.type for finding in updates.others)
     account = ""
     finished = ""
     if scans:
@@ -87,10 +74,8 @@ def render(
         names=_format_title(scans),
         account=account,
         finished=finished,
-        counts=[(level.value, counts[level]) for level in SeverityLevel],
-        uncompared=sum(len(scan.uncompared) for scan in scans),
-        total=len(findings),
-        types=sorted({finding.resource_type for finding in findings}),
+        counts=counts,
+        types=sorted(types),
         stacks=[_build_stack_context(scan, updates) for scan in scans],
     )
 
@@ -102,137 +87,135 @@ def _format_title(scans: Sequence[ScanReport]) -> str:
 
 
 def _build_stack_context(scan: ScanReport, updates: FindingUpdates) -> dict[str, Any]:
+    resources = {resource.logical_id: resource for resource in scan.resources}
     shown, summaries = summarize_children(sort_findings(scan.findings))
-    findings = [*scan.findings, *(finding for finding, _ in updates.others)]
-    differing = {finding.logical_id for finding in findings}
+    details = [
+        FindingDetails.from_finding(finding, resources.get(finding.logical_id))
+        for finding in (*shown, *sort_suppressed(scan.findings))
+    ]
+    details += updates.others
+    details.sort(key=lambda finding: finding.severity.level.rank)
+    suppressed = [finding for finding in details if finding.suppression]
+    open_count = len(scan.findings) + len(updates.others) - len(suppressed)
+
+    differing = {finding.resource.logical_id for finding in details}
     in_sync = [item for item in scan.resources if is_checked(item) and item.logical_id not in differing]
-    summary, css_class = _summarize(scan, findings, len(in_sync))
+    skipped = [item for item in scan.resources if item.outcome is Outcome.SKIPPED]
+    summary, css_class = _summarize(scan, open_count, len(suppressed), len(in_sync))
+    reported: dict[tuple[str, str], Finding] = {
+        (finding.logical_id, format_path(finding.path)): finding for finding in scan.findings
+    }
     return {
         "scan": scan,
         "summary": summary,
         "css_class": css_class,
-        "rows": [_build_row_context(scan, finding) for finding in shown],
-        "others": [
-            (finding, format_location(finding), text)
-            for finding, text in updates.others
-            if not finding.suppression
+        "uncompared": _list_uncompared(scan),
+        "warnings": TextList(format_count(len(scan.warnings), "warning"), scan.warnings),
+        "sections": {
+            "Open findings": describe_edits(finding for finding in details if not finding.suppression),
+            "Ended after this scan": describe_edits(updates.ended),
+            "Hidden findings": describe_edits(suppressed),
+        },
+        "lay_out": partial(_lay_out, scan, reported),
+        "lists": [
+            TextList("Listed only in the JSON report", summaries, is_urgent=True),
+            TextList("Skipped: custom resources and nested stacks", list(map(_format_name, skipped))),
+            TextList("In sync", list(map(_format_name, in_sync))),
         ],
-        "groups": _build_groups(scan, summaries, updates, in_sync),
     }
 
 
-def _summarize(scan: ScanReport, findings: Sequence[Finding], checked: int) -> tuple[str, str]:
+def _format_name(resource: ResourceResult) -> str:
+    return str(ResourceName.from_result(resource))
+
+
+def _summarize(scan: ScanReport, open_count: int, suppressed: int, checked: int) -> tuple[str, str]:
     """Return the summary and its CSS class, which is `good` only for a complete, clean scan."""
-    suppressed = sum(bool(finding.suppression) for finding in findings)
-    if findings:
-        text = f"Findings: {len(findings) - suppressed:,}."
+    verb = "is" if checked == 1 else "are"
+    in_sync = f"{format_count(checked, 'resource')} {verb} in sync."
+    if open_count or suppressed:
+        text = "The stack has no open findings"
+        if open_count:
+            text = f"The stack has {format_count(open_count, 'open finding')}"
         if suppressed:
-            text += f" Hidden: {suppressed:,}."
-        return f"{text} Resources in sync: {checked:,}.", ""
+            text += f", and {format_count(suppressed, 'hidden finding')}"
+        if checked:
+            return f"{text}. {in_sync}", ""
+        return f"{text}.", ""
     if scan.summary.checked + scan.summary.skipped < scan.summary.resources:
-        return f"No drift was found, but not everything was compared ({checked:,} were).", "medium"
+        return f"No drift was found, but not everything was compared. {in_sync}", "medium"
     if not checked:
         return "Nothing was compared.", "medium"
-    return f"All {checked:,} resources are in sync.", "good"
+    return f"No drift was found. {in_sync}", "good"
 
 
-def _build_row_context(scan: ScanReport, finding: Finding) -> dict[str, Any]:
-    identifiers = defaultdict(str, scan.get_identifiers(finding))
-    steps = list(StackCommands.from_scan_report(scan).iter_remediation_steps([finding]))
-    shown = 0
-    for step in steps:  # The page folds the steps after the first command.
-        shown += 1
-        if step.command:
-            break
-
-    console_url = identifiers["consoleUrl"]
-    if not is_console_url(console_url):
-        console_url = ""
-    sentence = remove_details(summarize_finding(finding))
-    return {
-        "finding": finding,
-        "summary": sentence,
-        "reason": find_further_reason(sentence, finding.severity.rule, finding.severity.reason),
-        "key": scan.get_key(finding),
-        "age": _format_age(finding.status),
-        "actor": format_actor(finding),
-        "physical_id": identifiers["physicalId"],
-        "construct_path": identifiers["constructPath"],
-        "console_url": console_url,
-        "next_steps": steps[:shown],
-        "other_steps": steps[shown:],
-        "path": format_path(finding.path),
-        "rule_ids": format_rule_ids(finding),
-        "sides": _build_diff(finding),
-    }
+def _list_uncompared(scan: ScanReport) -> list[TextList]:
+    incomplete = []
+    for resource in scan.uncompared:
+        text = f"{_format_name(resource)}: {resource.reason or resource.cause}"
+        if resource.potential_severity:
+            text += f" (potential severity: {resource.potential_severity})"
+        incomplete.append(text)
+    unsupported = [_format_name(item) for item in scan.resources if item.outcome is Outcome.NOT_SUPPORTED]
+    gaps = sort_gaps(
+        scan.resources, lambda item: [*item.list_gaps(GapCause.UNRETURNED), *item.list_gaps(GapCause.MASKED)]
+    )
+    return [
+        TextList(f"all or part of {format_count(len(incomplete), 'resource')}", incomplete, is_urgent=True),
+        TextList(format_count(len(unsupported), "unsupported resource"), unsupported),
+        TextList(format_count(len(gaps), "value"), [format_gap(resource, gap) for resource, gap in gaps]),
+    ]
 
 
-def _build_missing_diff(finding: Finding) -> list[dict[str, Any]]:
-    lines = [DiffLine(describe_missing_values(finding))]
-    return [{"name": "Values", "marker": "", "css_class": "", "lines": lines}]
+def _lay_out(scan: ScanReport, reported: Mapping[tuple[str, str], Finding], entry: Entry) -> Row:
+    """Return an entry's row. `reported` has the scan's findings by logical id and printed path."""
+    keys = [(entry.resource.logical_id, finding.path) for finding in entry.findings]
+    findings = [reported[key] for key in keys if key in reported]
+    commands = StackCommands.from_scan_report(scan)
+    if not findings:
+        row = lay_out_entry(entry, {})
+        if finding_id := entry.findings[0].id:
+            command = format_cli_command(commands.deployment, "explain", finding_id)
+            row.steps = [NextStep("Another scan found this value. For the next steps, run", command)]
+        return row
+
+    first = findings[0]
+    url = scan.get_identifiers(first).get("consoleUrl", "")
+    if not is_console_url(url):
+        url = ""
+    row = lay_out_entry(entry, {"Open in the AWS console": url})
+    row.anchor = f"f-{scan.get_key(first)}"
+    row.footnote = _describe_origin(findings)
+    if not first.suppression:
+        row.steps, row.other_steps = _list_steps(commands, findings, len(entry.findings))
+    return row
 
 
-@fall_back_to(_build_missing_diff)
-def _build_diff(finding: Finding) -> list[dict[str, Any]]:
-    """Return the expected side, except for an addition, and the live side. A deletion has neither."""
-    if finding.kind is Kind.DELETED:
-        return []
-    sides = []
-    if finding.expected is not ABSENT:
-        label = _EXPECTED_LABELS.get(finding.source, "Expected")
-        lines = format_diff_side(finding.expected, finding.live)
-        sides.append({"name": label, "marker": "-", "css_class": "expected", "lines": lines})
-    lines = format_diff_side(finding.live, finding.expected)
-    sides.append({"name": "Live", "marker": "+", "css_class": "live", "lines": lines})
-    return sides
-
-
-def _format_age(status: FindingStatus | None) -> str:
-    if status is None:
-        return ""
-    if status.state == "new":
-        return status.state
-    text = f"first seen {status.first_seen}"
-    if status.since != status.first_seen or status.state != "persisting":
-        text = f"{status.state} since {status.since}, {text}"
-    if status.count > 1:
-        text += f", seen {status.count:,} times"
+def _describe_origin(findings: Sequence[Finding]) -> str:
+    """Return the facts with which a reviewer can check an entry's comparison and severity."""
+    kinds = dict.fromkeys(finding.kind for finding in findings)
+    text = f"Kind: {', '.join(kinds)}. Severity rule: {format_rule_ids(findings[0])}."
+    if sources := dict.fromkeys(finding.source for finding in findings if finding.source is not Source.NONE):
+        text += f" Expected values are from the {' and the '.join(sources)}."
+    if times := [finding.status.first_seen for finding in findings if finding.status]:
+        text += f" Open since {format_time(min(times))}."
     return text
 
 
-def _build_groups(
-    scan: ScanReport, summaries: list[str], updates: FindingUpdates, in_sync: Sequence[ResourceResult]
-) -> list[_Group]:
-    def list_resources(outcome: Outcome) -> list[str]:
-        return [format_resource(resource) for resource in scan.resources if resource.outcome is outcome]
-
-    def list_gaps(cause: GapCause) -> list[str]:
-        return [
-            f"{format_resource(resource)} {format_path(gap.path)}: {gap.reason}".removesuffix(": ")
-            for resource, gap in sort_gaps(scan.resources, lambda item: item.list_gaps(cause))
-        ]
-
-    uncompared = []
-    for resource in scan.uncompared:
-        text = f"{format_resource(resource)}: {resource.cause}"
-        if resource.potential_severity:
-            text += f"; potential severity: {resource.potential_severity}"
-        uncompared.append(text)
-
-    suppressed = [(finding, format_difference(finding)) for finding in sort_suppressed(scan.findings)]
-    suppressed += [(finding, text) for finding, text in updates.others if finding.suppression]
-    is_severe = any(finding.severity.level.is_at_least(SeverityLevel.HIGH) for finding, _ in suppressed)
-    suppressed_lines = [f"{format_suppressed(finding)} {text}" for finding, text in suppressed]
-    groups = [
-        _Group("Ended after this scan", list(updates.ended), open=True),
-        _Group("Listed only in the JSON report", summaries, open=True),
-        _Group("Not fully compared", uncompared, open=True),
-        _Group("Declared values that were not compared", list_gaps(GapCause.UNRETURNED)),
-        _Group("Warnings", list_warnings(scan.warnings, scan.resources), open=True),
-        _Group("Hidden findings", suppressed_lines, open=is_severe),
-        _Group("NoEcho values, which cannot be compared", list_gaps(GapCause.MASKED)),
-        _Group("Drift unknown: unsupported resource type", list_resources(Outcome.NOT_SUPPORTED)),
-        _Group("Skipped: custom resources and nested stacks", list_resources(Outcome.SKIPPED)),
-        _Group("In sync", list(map(format_resource, in_sync))),
-    ]
-    return [group for group in groups if group.entries]
+def _list_steps(
+    commands: StackCommands, findings: Sequence[Finding], total: int
+) -> tuple[list[NextStep], list[NextStep]]:
+    """Return the steps up to the first command, and the others. `total` counts the entry's findings."""
+    steps = []
+    reverted = commands.select_reverted(findings)
+    if len(reverted) > 1:
+        revert = next(commands.iter_alert_steps(reverted[0], *(finding.id for finding in reverted[1:])))
+        scope = f"all {total:,} values"
+        if len(reverted) < total:
+            scope = f"{len(reverted)} of the {total:,} values; the others stay open"
+        steps.append(NextStep(f"{revert.text} ({scope})", revert.command))
+    steps += dict.fromkeys(
+        step for finding in findings for step in commands.iter_remediation_steps([finding])
+    )
+    shown = next((number for number, step in enumerate(steps, 1) if step.command), len(steps))
+    return steps[:shown], steps[shown:]

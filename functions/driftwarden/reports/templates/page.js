@@ -3,24 +3,23 @@
   const form = document.getElementById("filter");
   if (!form) { return; }
   const rows = Array.from(document.querySelectorAll("[data-level]"));
-  const groups = Array.from(document.querySelectorAll(".group, .severity, .examples"));
+  const groups = Array.from(document.querySelectorAll(".group"));
   const shown = document.getElementById("shown");
   function apply() {
     const text = form.elements.text.value.trim().toLowerCase();
     const level = form.elements.level.value;
-    const type = form.elements.type.value;
-    const isFiltered = Boolean(text || level || type);
+    const category = form.elements.category.value;
+    const isFiltered = Boolean(text || level || category);
     let count = 0;
     for (const row of rows) {
-      const title = row.closest(".group")?.firstElementChild.textContent ?? "";
-      const matches = (!level || row.dataset.level === level) && (!type || row.dataset.type === type)
-        && (!text || (title + " " + row.textContent).toLowerCase().includes(text));
+      const matches = (!level || row.dataset.level === level) && (!category || row.dataset.category === category)
+        && (!text || row.textContent.toLowerCase().includes(text));
       row.hidden = !matches;
       count += matches ? 1 : 0;
     }
     for (const group of groups) {
       group.hidden = !group.querySelector("[data-level]:not([hidden])");
-      if (isFiltered && (count <= 100 || group.matches(".severity"))) { group.open = true; }
+      if (isFiltered && count <= 100 && group.matches("details")) { group.open = true; }
     }
     shown.textContent = isFiltered ? count + " of " + rows.length + " rows match" : "";
   }

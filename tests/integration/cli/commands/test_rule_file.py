@@ -116,8 +116,8 @@ class TestExclusions:
         assert ("Shop1" in rows, status["totals"]["notScanned"]) == (False, 0)
         for names in ((), ("Shop0",)):
             text = run("status", *names).out
-            assert (text.count(finding["id"]), text.count("(unchecked)")) == (1, 1)
-            assert f"excluded, not checked since {rows['Shop0']['updatedAt']}" in text
+            assert (text.count(finding["id"]), text.count("could not check it")) == (1, 1)
+            assert f"is excluded, and was last scanned {rows['Shop0']['updatedAt'][:10]}" in text
         assert "Its stack is excluded" in run("status", "--format", "html").out
         assert "Excluded: Shop[01]" in run("status", "Shop1").out
 

@@ -43,13 +43,15 @@ def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
     assert lines[:3] == [
         "stack Shop  account 123456789012  region us-east-1",
         "",
-        "critical  port 22 is open to the internet",
+        "CRITICAL  port 22 is open to the internet",
     ]
-    assert lines[5:8] == [
-        "medium    VisibilityTimeout changed from 30 to 90",
-        "          Queue:VisibilityTimeout",
-        f"          {medium}  seen for 1d",
+    start = lines.index("MEDIUM    VisibilityTimeout changed from 30 to 90")
+    assert lines[start + 1].startswith("          Queue (AWS::SQS::Queue ")
+    assert lines[start + 2 : start + 4] == [
+        "            VisibilityTimeout: 30 -> 90",
+        f"            {medium}",
     ]
+    assert "2 open findings in 1 stack." in lines
     assert list_rows("--severity", "high", column="id") == list_rows(critical, column="id") == [critical]
     assert [len(list_rows(*o)) for o in (("--owner", "team-*"), ("--owner", "other"), ("Sh*",))] == [2, 0, 2]
     assert invoke_cli_without_capsys("status", "Shpo").status == 1
@@ -76,8 +78,8 @@ def test_suppressed_finding_is_counted_and_listed_on_request(stack: WatchedStack
     stack.live["Ssh"] = 1
     stack.accept("Ssh", "--reason", "vendor; =1+1")
     stack.scan()
-    assert "1 finding(s) are accepted" in run_status()
-    assert "1 finding(s) are accepted" in invoke_cli_without_capsys("status", "--format", "csv").err
+    assert "Accepted or ignored: 1 finding" in run_status()
+    assert "Accepted or ignored: 1 finding" in invoke_cli_without_capsys("status", "--format", "csv").err
     assert (list_rows(), list_rows("--all")) == ([], ["accepted"])
     assert "vendor;' =1+1" in list_rows("--all", column="detail")[0]
     assert "vendor; =1+1" in run_status("--format", "html")
@@ -109,7 +111,7 @@ def test_stack_page_marks_an_open_port_as_a_warning(stack: WatchedStack) -> None
     stack.scan()
     page = [body.decode() for key, body in stack.objects.items() if key.startswith("pages/")][-1]
     assert (page.count("open to the internet"), "port 22 is open" in page) == (1, True)
-    assert ('<span class="live">+ ' in page, 'class="good"' in page) == (True, False)
+    assert ('class="entry critical"' in page, 'class="good"' in page) == (True, False)
 
 
 def test_finding_of_a_partial_scan_links_to_the_page_that_shows_it(stack: WatchedStack) -> None:
@@ -167,9 +169,9 @@ def test_report_is_used_if_its_scan_could_not_save_the_history(
 
 def test_counts_unwatched_stacks_and_says_where_it_could_not_look(stack: WatchedStack) -> None:
     add_other_stack(stack, "Billing")
-    assert "1 unwatched stack(s) in account 123456789012 (us-east-1)" in run_status()
+    assert "1 unwatched stack in account 123456789012 (us-east-1)" in run_status()
     stack.api.errors |= dict.fromkeys(("DescribeStacks", "ListStacks"), "AccessDenied")
-    assert "unwatched stack(s) in part of account" in run_status()
+    assert "unwatched stack in part of account" in run_status()
     assert list_rows("--verbose") == ["not compared", "not readable", "not watched"]
 
 
@@ -178,7 +180,7 @@ def test_unwatched_stacks_are_mentioned_only_if_there_are_some(stack: WatchedSta
     assert "No unwatched stack was found in account 123456789012" in run_status("--verbose")
     stack.api.deploy("CDKToolkit", {})
     assert "unwatched" not in run_status()
-    assert "1 unwatched stack(s)" in run_status("--verbose")
+    assert "1 unwatched stack" in run_status("--verbose")
 
 
 def test_exported_page_leaves_out_a_reverted_finding(stack: WatchedStack, tmp_path: Path) -> None:
@@ -189,7 +191,7 @@ def test_exported_page_leaves_out_a_reverted_finding(stack: WatchedStack, tmp_pa
     stack.revert("Ssh", 0)
     page = export_stack_page(tmp_path)
     assert (port in page, timeout in page, "<b>0</b> critical" in page) == (False, True, True)
-    assert re.search(r"Ended after this scan.*tcp:22.*: reverted at 20", page, re.DOTALL)
+    assert re.search(r"Ended after this scan.*tcp:22.*A revert restored", page, re.DOTALL)
     assert (list_rows(column="id"), stack.objects[LATEST]) == ([timeout], latest)
 
 
@@ -206,10 +208,10 @@ def test_exported_page_follows_partial_scans(stack: WatchedStack, tmp_path: Path
     assert ("from 30 to 91" in page, "from 30 to 90" in page) == (True, False)
     stack.accept("Queue", "--reason", "slow consumer")
     page = scan_queue()
-    assert ("Findings: 0. Hidden: 1." in page, "slow consumer" in page) == (True, True)
+    assert ("no open findings, and 1 hidden finding." in page, "slow consumer" in page) == (True, True)
     stack.scan()
     stack.live["Queue"] = 92
-    assert "Findings: 1. Resources" in scan_queue()
+    assert "The stack has 1 open finding." in scan_queue()
 
 
 def test_exported_page_shows_an_acceptance_until_its_value_is_gone(
@@ -240,7 +242,7 @@ def test_destroyed_stack_is_counted_and_listed_on_request(stack: WatchedStack) -
     stack.scan()
     stack.destroy()
     stack.scan()
-    assert "1 stack(s) were destroyed" in run_status()
+    assert "Destroyed: 1 stack" in run_status()
     assert (list_rows(), list_rows("--verbose")) == ([], ["destroyed"])
 
 

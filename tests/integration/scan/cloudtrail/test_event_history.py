@@ -142,7 +142,8 @@ class TestAuthors:
         assert shop.list_authors() == {"VisibilityTimeout": "ana"}
         shop.records.append(late)
         assert shop.scan() == []
-        for command in (("status",), ("status", "--format", "csv"), ("history",)):
+        assert "Possibly by mal or ana" in shop.account.run("status").out
+        for command in (("status", "--format", "csv"), ("history",)):
             assert "possibly mal or ana" in shop.account.run(*command).out, command
 
     def test_writer_of_another_value_is_named_only_as_an_earlier_writer(self, shop: Shop) -> None:

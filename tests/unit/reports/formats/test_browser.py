@@ -6,6 +6,7 @@ import subprocess
 from dataclasses import replace
 from itertools import product
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -20,6 +21,7 @@ from driftwarden.fleet.report.rows import build_row, build_unscanned_row
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
 from tests.support.reports.fixtures import FINISHED
+from tests.support.reports.sample_pages import render_sample_pages
 
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 FLAGS = (
@@ -32,8 +34,16 @@ onload = () => {
   document.body.textContent = JSON.stringify(Array.from(document.querySelectorAll("iframe"), frame => {
     const page = frame.contentDocument, root = page.documentElement, form = page.forms.filter;
     const countRows = () => [...page.querySelectorAll("[data-level]")].filter(e => e.offsetHeight).length;
-    const result = {overflow: root.scrollWidth - root.clientWidth, filter: !form.hidden, rows: countRows()};
-    page.querySelectorAll("td details").forEach(e => e.open = true);
+    const result = {filter: !form.hidden, rows: countRows()};
+    const entries = [...page.querySelectorAll(".entry")];
+    // Otherwise, an entry has only an estimated height until it is painted.
+    entries.forEach(e => e.style.contentVisibility = "visible");
+    const boxes = entries.map(e => e.getBoundingClientRect());
+    result.visible = boxes.filter(box => box.bottom <= frame.height).length;
+    const notice = page.querySelector(".notice").getBoundingClientRect();
+    result.noticeIsOneLineAbove = notice.height > 0 && notice.height < 40 && notice.bottom <= boxes[0].top;
+    page.querySelectorAll("details").forEach(e => e.open = true);
+    result.overflow = [root, ...entries].filter(e => e.scrollWidth > e.clientWidth).length;
     const isId = e => !e.children.length && /-[0-9a-f]{24}/.test(e.textContent);
     const ids = [...page.querySelectorAll("code, code span")].filter(isId);
     const countLines = e => {
@@ -52,7 +62,40 @@ onload = () => {
 </script>"""
 
 
-@pytest.mark.skipif(BROWSER is None, reason="Chromium is not installed")
+pytestmark = pytest.mark.skipif(BROWSER is None, reason="Chromium is not installed")
+FITS = {"overflow": 0, "filter": True, "idsStayWhole": True, "clipped": 0}
+
+
+def measure(folder: Path, pages: list[str], sizes: list[tuple[int, int]]) -> Any:
+    """Return the result of `MEASURE_FRAMES` for each size and page."""
+    # Frames, because a headless window cannot be as narrow as a phone.
+    frames = (
+        f'<iframe src="{page}.html" width="{width}" height="{height}"></iframe>'
+        for (width, height), page in product(sizes, pages)
+    )
+    harness = folder / "frames.html"
+    harness.write_text(MEASURE_FRAMES + "".join(frames), encoding="utf-8")
+    process = subprocess.run(
+        [str(BROWSER), *FLAGS.split(), f"--user-data-dir={folder / 'browser'}", harness.as_uri()],
+        capture_output=True,
+        text=True,
+        timeout=300,
+        check=True,
+    )
+    assert "CONSOLE" not in process.stderr
+    return json.loads(process.stdout.partition("<body>")[2].partition("</body>")[0])
+
+
+def test_first_screen_has_six_entries_on_a_desktop_and_two_on_a_phone(tmp_path: Path) -> None:
+    pages = render_sample_pages()
+    for name, page in pages.items():
+        (tmp_path / f"{name}.html").write_text(page, encoding="utf-8")
+    results = measure(tmp_path, list(pages), [(1280, 800), (390, 844)])
+    for result, minimum in zip(results, (6, 6, 6, 2, 2, 2), strict=True):
+        assert result["visible"] >= minimum
+        assert result == result | FITS | {"noticeIsOneLineAbove": True, "matches": 1}
+
+
 def test_pages_fit_and_filter_without_csp_violations(
     scan: ScanReport, hostile: ScanReport, tmp_path: Path
 ) -> None:
@@ -64,22 +107,7 @@ def test_pages_fit_and_filter_without_csp_violations(
     findings = [replace(f, id=compute_finding_id(scan.stack_id, f.logical_id, "")) for f in scan.findings]
     scan = scan.model_copy(update={"findings": findings})
     (tmp_path / "report.html").write_bytes(FORMATS["html"]([scan, hostile]))
-    # Frames, because a headless window cannot be as narrow as a phone.
-    frames = (
-        f'<iframe src="{page}.html" width="{width}" height="800"></iframe>'
-        for width, page in product((360, 1000, 1280), ("index", "report"))
-    )
-    harness = tmp_path / "frames.html"
-    harness.write_text(MEASURE_FRAMES + "".join(frames), encoding="utf-8")
-    process = subprocess.run(
-        [str(BROWSER), *FLAGS.split(), f"--user-data-dir={tmp_path / 'browser'}", harness.as_uri()],
-        capture_output=True,
-        text=True,
-        timeout=300,
-        check=True,
-    )
-    assert "CONSOLE" not in process.stderr
-    assert json.loads(process.stdout.partition("<body>")[2].partition("</body>")[0]) == 3 * [
-        {"overflow": 0, "filter": True, "rows": 8, "idsStayWhole": True, "clipped": 0, "matches": 2},
-        {"overflow": 0, "filter": True, "rows": 6, "idsStayWhole": True, "clipped": 0, "matches": 2},
-    ]
+    results = measure(tmp_path, ["index", "report"], [(360, 800), (1000, 800), (1280, 800)])
+    assert len(results) == 6
+    for result in results:
+        assert result == result | FITS | {"rows": 8, "matches": 2}

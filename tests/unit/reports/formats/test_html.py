@@ -42,29 +42,29 @@ def test_hostile_text_is_shown_as_text(hostile: ScanReport) -> None:
 
 
 def test_type_name_can_break_after_its_colons(scan: ScanReport) -> None:
-    assert re.search(r'<span class="type">AWS::<wbr>\w+::<wbr>\w+</span>', render(scan))
+    assert re.search(r"AWS::<wbr>\w+::<wbr>\w+", render(scan))
 
 
 def test_findings_are_sorted_and_linkable(scan: ScanReport) -> None:
     page = ParsedPage(render(scan))
-    rows = [a for tag, a in page.elements if tag == "tr" and "data-level" in a]
-    assert [row["data-level"] for row in rows] == ["critical", "high", "medium", "low"]
+    rows = [a for tag, a in page.elements if tag == "details" and "data-level" in a]
+    assert [row["data-level"] for row in rows] == ["critical", "high", "medium", "low", "medium"]
     ids = [a["id"] for _, a in page.elements if a.get("id")]
     assert len(ids) == len(set(ids))
     links = {a["href"] for tag, a in page.elements if tag == "a"}
     assert {f"#{row['id']}" for row in rows} <= links
 
 
-def test_uncompared_section_is_expanded(scan: ScanReport) -> None:
+def test_one_line_counts_what_was_not_compared(scan: ScanReport) -> None:
     text = render(scan)
-    assert "Db (AWS::RDS::DBInstance): readFailed; potential severity: critical" in text
-    assert re.search(r"<details open>\s*<summary>Not fully compared \(1\)", text)
+    assert "Db (AWS::RDS::DBInstance): Grant it. (potential severity: critical)" in text
+    assert "Not compared:</b> all or part of 1 resource, 1 unsupported resource, 1 value</summary>" in text
     assert "Nothing was compared" not in text
 
 
 def test_clean_summary_requires_complete_comparison(clean: ScanReport, scan: ScanReport) -> None:
-    assert "All 1 resources are in sync." in render(clean)
-    assert "are in sync.</p>" not in render(scan)
+    assert "No drift was found. 1 resource is in sync." in render(clean)
+    assert "No drift was found" not in render(scan)
 
 
 def test_fields_have_labels_and_cells_have_headings(scan: ScanReport) -> None:
@@ -86,7 +86,7 @@ def test_every_finding_has_a_next_step(scan: ScanReport) -> None:
     assert "cdkd orphan" in topic
     assert "accept Orders-id --reason" in timeout
     assert "To undo Orders:Tags" in tags
-    shown, _, folded = timeout.partition("</td>")[0].partition("<details>")
+    shown, _, folded = timeout.partition("</div></details>")[0].partition("<details>")
     assert (shown.count("<code>"), "--revert" in shown, "accept Orders-id" in folded) == (1, True, True)
 
 
@@ -114,6 +114,14 @@ def test_resource_links_only_to_the_console(scan: ScanReport, url: str, is_linke
 def test_mismatches_and_additions_are_labelled_and_not_in_sync(kind: Kind) -> None:
     change = Difference(path=("P",), expected=1, live=2, kind=kind, source=Source.TEMPLATE)
     text = render(make_view(make_finding(Outcome.CLEAN, "Orders", "AWS::SQS::Queue", changes=(change,))))
-    assert f">{kind}<" in text
-    assert "<p>Template</p>" in text
+    assert f"Kind: {kind}." in text
+    assert "Expected values are from the template." in text
     assert "In sync" not in text
+
+
+def test_revert_of_possible_containment_names_one_finding() -> None:
+    paths = [("PublicAccessBlockConfiguration", name) for name in ("BlockPublicAcls", "BlockPublicPolicy")]
+    changes = tuple(Difference(path=path, expected=False, live=True) for path in paths)
+    page = render(make_view(make_finding(Outcome.DRIFTED, "Files", "AWS::S3::Bucket", changes=changes)))
+    shown, _ = page.split("Other ways to respond")
+    assert shown.count("--only") == 1

@@ -1,4 +1,4 @@
-"""Converts the status to table rows: dictionaries by column name. The CSV and the text both use them."""
+"""Converts the status to table rows: dictionaries by column name."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Final
 from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.fleet.report.document import FindingRow, FleetReport, StackRow, UnwatchedItem
+from driftwarden.reports.description import PARTLY_UNDONE
 
 CSV_COLUMNS: Final = (
     "severity",
@@ -41,7 +42,11 @@ def iter_rows(report: FleetReport, *, suppressed: bool, verbose: bool) -> Iterat
         findings += report.list_suppressed()
     for stack, finding in findings:
         yield _build_finding_row(stack, finding, report.generated_at)
+    yield from iter_unknown_rows(report, verbose=verbose)
 
+
+def iter_unknown_rows(report: FleetReport, *, verbose: bool) -> Iterator[dict[str, str]]:
+    """Yield the rows that are not about a finding. The CSV and the text both use them."""
     for stack in report.stacks:
         yield from _iter_stack_rows(stack, verbose=verbose)
     if verbose:
@@ -81,6 +86,8 @@ def _get_detail(stack: StackRow, finding: FindingRow) -> str:
         return finding.request
     if finding.suppression:
         return finding.suppression
+    if finding.is_partly_undone:
+        return f"{PARTLY_UNDONE} by the author"
     if tool := find_managing_tool(stack.stack_id.ref):
         return f"managed by {tool.name}"
     return ""

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from driftwarden.cli.commands.status import StatusOptions
-from driftwarden.cli.commands.status.rows import CSV_COLUMNS, iter_rows
+from driftwarden.cli.commands.status.rows import CSV_COLUMNS, iter_rows, iter_unknown_rows
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.options import INTERACTIVE_HINT, is_terminal
 from driftwarden.cli.output.console import ConsoleOutput
@@ -22,6 +22,7 @@ from driftwarden.cli.walkthrough.run import walk_through
 from driftwarden.core.construct_paths import is_construct_path
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.managed_stacks import is_bootstrap_stack
 from driftwarden.core.model import SeverityLevel, StackId, StackRef
 from driftwarden.core.stack_query import StackQuery
@@ -40,9 +41,12 @@ from driftwarden.fleet.report.document import (
     build_fleet_report,
 )
 from driftwarden.fleet.report.download import download_pages
+from driftwarden.fleet.report.edits import StackEdit, describe_total, list_edits
 from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.gate.documents import SHORT_ID_LENGTH
 from driftwarden.gate.event_log import list_open_requests
+from driftwarden.reports.description import describe_change
+from driftwarden.reports.display import format_gap_count
 from driftwarden.reports.formats.csv import render_table
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -183,9 +187,6 @@ def _write_report(
 ) -> None:
     # Without a deployment, the unwatched stacks are all that there is to list.
     verbose = options.verbose or reports is None
-    rows = list(iter_rows(report, suppressed=options.show_suppressed, verbose=verbose))
-    if options.interactive:  # The findings follow one at a time.
-        rows = [row for row in rows if "id" not in row]
     file = None
     is_folder = False
     if options.output:
@@ -194,9 +195,11 @@ def _write_report(
 
     match options.selected_format:
         case "text":
-            entries = [_build_row_entry(row) for row in rows]
+            entries = list(map(_build_edit_entry, _select_edits(report, options)))
+            entries += map(_build_row_entry, iter_unknown_rows(report, verbose=verbose))
             out.print_lines([*format_entries(entries, out.width), *_format_summary(report, options)], file)
         case "csv":
+            rows = list(iter_rows(report, suppressed=options.show_suppressed, verbose=verbose))
             out.write_document([render_table(CSV_COLUMNS, rows)], file)
             for line in _format_summary(report, options):
                 out.print_note(line.text)
@@ -213,9 +216,7 @@ def _write_report(
 
 
 def _build_row_entry(row: Mapping[str, str]) -> ListingEntry:
-    """Lay out a row of `iter_rows` for the terminal."""
-    if "id" in row:
-        return _build_finding_entry(row)
+    """Lay out a row of `iter_unknown_rows` for the terminal."""
     location = describe_location(account=row.get("account", ""), region=row.get("region", ""))
     subject = ": ".join(row[column] for column in ("stack", "detail") if row.get(column))
     return ListingEntry(
@@ -223,66 +224,64 @@ def _build_row_entry(row: Mapping[str, str]) -> ListingEntry:
     )
 
 
-def _build_finding_entry(row: Mapping[str, str]) -> ListingEntry:
-    location = describe_location(stack=row["stack"], account=row["account"], region=row["region"])
-    headline = [row["summary"]]
-    if row["status"] != "open":
-        headline.append(f"({row['status']})")
-    facts = [row["id"], f"seen for {row['age']}"]
-    if row["author"]:
-        facts.append(f"by {row['author']}")
-    return ListingEntry(
-        label=row["severity"],
-        severity=row["severity"],
-        lines=[headline, [row["finding"], *location], facts, [row["detail"]]],
-        scope=location,
-    )
+def _select_edits(report: FleetReport, options: StatusOptions) -> list[StackEdit]:
+    if options.interactive:  # The findings follow one at a time.
+        return []
+    edits = list_edits(report)
+    if options.show_suppressed:
+        edits += list_edits(report, suppressed=True)
+    return edits
 
 
-def _format_total(report: FleetReport) -> str:
-    counts = [len(row.findings) for row in report.stacks if row.findings and not row.ref.is_placeholder]
-    unmanaged = sum(len(row.findings) for row in report.stacks if row.ref.is_placeholder)
-    total = f"{sum(counts) + unmanaged:,} open finding(s)"
-    stacks = f"{len(counts):,} of {report.totals.stacks:,} stack(s)"
-    if not report.totals.stacks:
-        return f"{total} in resources that belong to no stack."
-    if unmanaged:
-        return f"{total}: {sum(counts):,} in {stacks}, and {unmanaged:,} in no stack."
-    return f"{total} in {stacks}."
+def _build_edit_entry(edit: StackEdit) -> ListingEntry:
+    entry = edit.describe()
+    location = describe_location(stack=edit.stack.stack, account=edit.stack.account, region=edit.stack.region)
+    headline = [entry.title]
+    if edit.findings[0].suppression:  # `entry.rating` would leave a narrow terminal no room for an id.
+        headline.append(f"({edit.findings[0].status})")
+    lines = [headline, [str(entry.resource), *location]]
+    for finding in entry.findings:
+        lines += [[f"  {text}"] for text in (describe_change(finding), finding.id) if text]
+    lines += [[sentence] for sentence in entry.sentences]
+    return ListingEntry(label=entry.level.upper(), severity=entry.level, lines=lines, scope=location)
 
 
 def _format_summary(report: FleetReport, options: StatusOptions) -> Iterator[StyledLine]:
     """Yield the total, and a line for each kind of thing that was hidden or not checked."""
-    totals = report.totals
     if report.stacks:
-        yield StyledLine(_format_total(report), "title")
+        yield StyledLine(describe_total(report), "title")
     elif any(StackQuery.parse(name).name == UNMANAGED_STACK for name in options.names):
         yield StyledLine(_NO_UNMANAGED)
     elif not report.destroyed:
         yield StyledLine("No scan result was found, so nothing is known about drift.", "warn")
 
     unwatched = [item for item in report.unwatched if item.kind == "stack"]
-    others = len(report.unwatched) - len(unwatched)
-    notes = {
-        "stack(s) were not scanned: the scan failed, is overdue or never ran.": totals.not_scanned,
-        "finding(s) are accepted or ignored (--all).": len(report.list_suppressed()),
-        "stack(s) were destroyed; retained resources are not scanned (--verbose).": len(report.destroyed),
-        "resource(s) or value(s) were not compared (--verbose).": sum(row.gap_count for row in report.stacks),
-        "account(s) or state bucket(s) are not watched (--verbose).": others,
-    }
-    for text, count in notes.items():
-        if count:
-            yield StyledLine(f"{count:,} {text}", "warn")
+    for text in _iter_omissions(report):
+        yield StyledLine(text, "warn")
     for warning in report.warnings:
         yield StyledLine(warning, "warn")
     for exclusion in report.exclusions:
         yield StyledLine(f"Excluded: {exclusion.scope} ({exclusion.reason})", "warn")
 
-    scope = f"in {report.unwatched_scope}. Other places were not checked."
+    scope = f"in {report.unwatched_scope}. No other region or account was searched."
     only_bootstrap = all(
         is_bootstrap_stack(StackRef(item.name, item.region, item.source)) for item in unwatched
     )
     if not only_bootstrap or (unwatched and options.verbose):
-        yield StyledLine(f"{len(unwatched):,} unwatched stack(s) {scope}", "warn")
+        yield StyledLine(f"{format_count(len(unwatched), 'unwatched stack')} {scope}", "warn")
     elif options.verbose:
         yield StyledLine(f"No unwatched stack was found {scope}", "dim")
+
+
+def _iter_omissions(report: FleetReport) -> Iterator[str]:
+    if count := report.totals.not_scanned:
+        yield f"Not scanned: {format_count(count, 'stack')}. The scan failed, is overdue or never ran."
+    if count := len(report.list_suppressed()):
+        yield f"Accepted or ignored: {format_count(count, 'finding')} (--all)."
+    if count := len(report.destroyed):
+        yield f"Destroyed: {format_count(count, 'stack')}. Retained resources are not scanned (--verbose)."
+    if count := sum(row.gap_count for row in report.stacks):
+        yield f"Not compared: {format_gap_count(count)} (--verbose)."
+    for kind, noun in (("account", "account"), ("bucket", "state bucket")):
+        if count := sum(item.kind == kind for item in report.unwatched):
+            yield f"Not watched: {format_count(count, noun)} (--verbose)."

@@ -1,4 +1,4 @@
-"""The HTML report's diff of JSON values."""
+"""The pages' diff of JSON values."""
 
 import json
 from typing import Any
@@ -6,11 +6,11 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ABSENT
-from driftwarden.reports.formats.value_diff import format_diff_side
+from driftwarden.reports.value_diff import format_diff
 
 
-def join_marked(value: Any, other: Any) -> str:
-    return "".join(line.text.strip(" ,") for line in format_diff_side(value, other) if line.is_changed)
+def join_marked(lines: list[str], marker: str) -> str:
+    return "".join(line[1:].strip() for line in lines if line[0] == marker)
 
 
 @pytest.mark.parametrize(
@@ -29,9 +29,22 @@ def join_marked(value: Any, other: Any) -> str:
     ],
 )
 def test_marks_only_what_changed(before: Any, after: Any, removed: str, added: str) -> None:
-    assert (join_marked(before, after), join_marked(after, before)) == (removed, added)
+    lines = format_diff(before, after)
+    assert (join_marked(lines, "-"), join_marked(lines, "+")) == (removed, added)
 
 
-def test_lines_are_indented_json() -> None:
+def test_lines_are_indented_like_json() -> None:
     value = {"a": [1, {"b": None}, []], "c": {}}
-    assert [line.text for line in format_diff_side(value, 0)] == json.dumps(value, indent=2).splitlines()
+    lines = json.dumps(value, indent=2, separators=("", ": ")).splitlines()
+    assert format_diff(ABSENT, value) == [f"+ {line}" for line in lines]
+
+
+def test_removed_lines_do_not_hide_an_added_one() -> None:
+    assert format_diff([1, 2, 3, 4], ["*"], max_lines=2) == [
+        "  [",
+        "-   1",
+        "-   2",
+        '+   "*"',
+        "  ]",
+        "  ... (2 more lines; see the JSON report)",
+    ]

@@ -1,0 +1,108 @@
+"""Prepares a fleet report for people. The status page and the `status` command lay out the results."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.timestamps import format_time
+from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.core.model import ABSENT, Severity
+from driftwarden.findings.model.finding import NO_RESOURCE_TYPE
+from driftwarden.fleet.report.document import FindingRow, FleetReport, StackRow
+from driftwarden.reports.description import (
+    Entry,
+    FindingDetails,
+    ResourceName,
+    describe_edits,
+    parse_excerpt,
+    to_sentence,
+)
+
+
+class StackEdit(NamedTuple):
+    """The findings of one entry. A large fleet has no memory for all entries, so each is built on demand."""
+
+    stack: StackRow
+    findings: Sequence[FindingRow]
+
+    def describe(self) -> Entry:
+        """Return the entry, with the notes about its stack and its revert requests."""
+        return Entry([replace(convert_row(row), notes=list(self._iter_notes(row))) for row in self.findings])
+
+    def _iter_notes(self, finding: FindingRow) -> Iterator[str]:
+        if self.stack.is_excluded:
+            yield f"Its stack is excluded, and was last scanned {format_time(self.stack.updated_at)}."
+        if finding.request and all(other.request == finding.request for other in self.findings):
+            yield to_sentence(finding.request)
+        elif finding.request:
+            yield to_sentence(f"for {finding.path}: {finding.request}")
+        tool = find_managing_tool(self.stack.ref)
+        if tool and finding.type != NO_RESOURCE_TYPE:
+            yield to_sentence(tool.note)
+
+
+def list_edits(report: FleetReport, *, suppressed: bool = False) -> list[StackEdit]:
+    """Return the open edits, or else the suppressed ones, by severity and then oldest first."""
+    edits = []
+    for stack in report.stacks:
+        rows = stack.suppressed if suppressed else stack.findings
+        by_id = {row.id: row for row in rows}
+        for entry in describe_edits(map(convert_row, rows)):
+            edits.append(StackEdit(stack, [by_id[finding.id] for finding in entry.findings]))
+    return sorted(edits, key=lambda edit: (edit.findings[0].severity.rank, edit.findings[0].first_seen))
+
+
+def convert_row(row: FindingRow) -> FindingDetails:
+    """Return what a row knows about its finding."""
+    seen_at = ""
+    if row.type != NO_RESOURCE_TYPE:  # An incomplete scan has no author.
+        seen_at = row.changed_at or row.first_seen
+    return FindingDetails(
+        id=row.id,
+        resource=ResourceName(row.logical_id, row.type, row.physical_id, row.construct_path),
+        path=row.excerpts.get("path", row.path),
+        severity=Severity(level=row.severity, reason=row.reason, rule=row.rule),
+        summary=row.summary,
+        expected=_parse_side(row, "expected"),
+        live=_parse_side(row, "live"),
+        policy_diff=row.policy_diff,
+        other_accounts=row.other_accounts,
+        who=row.who,
+        earlier_writers=row.earlier_writers,
+        seen_at=seen_at,
+        is_author_late=row.is_author_late,
+        is_partly_undone=row.is_partly_undone,
+        is_unchecked=row.status == "unchecked",
+        suppression=row.suppressed_by,
+    )
+
+
+def _parse_side(row: FindingRow, side: str) -> Any:
+    if side not in row.excerpts:
+        return ABSENT
+    return parse_excerpt(row.excerpts[side])
+
+
+def describe_total(report: FleetReport) -> str:
+    """Return a sentence such as `4 open findings in 3 of 5 stacks (including 1 nested stack).`."""
+    counts = [len(row.findings) for row in report.stacks if row.findings and not row.ref.is_placeholder]
+    unmanaged = sum(len(row.findings) for row in report.stacks if row.ref.is_placeholder)
+    stacks = format_count(report.totals.stacks, "stack")
+    if nested := sum(row.ref != row.ref.root for row in report.stacks):
+        stacks += f" (including {format_count(nested, 'nested stack')})"
+
+    total = format_count(sum(counts) + unmanaged, "open finding")
+    if counts and len(counts) < report.totals.stacks:
+        stacks = f"{len(counts):,} of {stacks}"
+    if counts and unmanaged:
+        return f"{total}: {sum(counts):,} in {stacks}, and {unmanaged:,} in no stack."
+    if counts:
+        return f"{total} in {stacks}."
+    if unmanaged:
+        return f"{total} in resources that belong to no stack."
+    if report.totals.not_scanned or report.unreadable:
+        return "No open findings, but not everything could be checked."
+    return f"No open findings in {stacks}."

@@ -1,0 +1,116 @@
+"""What the status, report and digest pages share. `templates/parts.html.j2` renders it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from driftwarden.aws.console import is_console_url
+from driftwarden.core.fallback import fall_back_to
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.reports.description import (
+    Entry,
+    FindingDetails,
+    ResourceName,
+    describe_author,
+    describe_change,
+    fits_in_line,
+)
+from driftwarden.reports.next_steps import NextStep
+from driftwarden.reports.value_diff import format_diff
+
+
+class Event(NamedTuple):
+    """Something that happened to a finding. `at` is a timestamp, and `action` is for scripts."""
+
+    at: str
+    action: str
+    text: str
+
+
+class Change(NamedTuple):
+    """One finding of a row. `text` has its path, and also its values unless `diff` has them."""
+
+    id: str
+    text: str
+    diff: Sequence[str] = ()
+    events: Sequence[Event] = ()
+
+
+@dataclass(slots=True, kw_only=True)
+class Row:
+    """One edit. The fields up to `time` are always visible, and the others once the reader expands it.
+
+    Attributes:
+        is_open: Otherwise, the row does not have the color of its severity.
+        stack: None on a page that names the stack in a heading.
+        time: A timestamp, or "".
+        links: URLs by label. An empty URL is left out.
+        other_steps: These are folded again.
+    """
+
+    level: SeverityLevel
+    is_open: bool
+    rating: str
+    title: str
+    resource: ResourceName
+    stack: StackId | None = None
+    author: str
+    time: str
+    changes: Sequence[Change]
+    sentences: Sequence[str] = ()
+    links: Mapping[str, str] = field(default_factory=dict)
+    steps: Sequence[NextStep] = ()
+    other_steps: Sequence[NextStep] = ()
+    footnote: str = ""
+    anchor: str = ""
+
+
+class TextList(NamedTuple):
+    """A list with a title. An urgent one colors the line into which a page folds it."""
+
+    title: str
+    items: Sequence[str]
+    is_urgent: bool = False
+
+
+def lay_out_entry(entry: Entry, links: Mapping[str, str], stack: StackId | None = None) -> Row:
+    """Return the row of an entry, with `links` and a link to its CloudTrail event."""
+    first = entry.findings[0]
+    links = dict(links)
+    author = ""
+    time = first.seen_at
+    if who := entry.who:
+        time = who.time
+        # Without its sentence, the name would read as that of whoever granted or accepted the access.
+        if not (first.is_partly_undone or first.suppression):
+            author = describe_author([who.name, *who.others], who.certainty)
+        if is_console_url(who.url):
+            links["CloudTrail event"] = who.url
+    return Row(
+        level=entry.level,
+        is_open=not first.is_over,
+        rating=entry.rating,
+        title=entry.title,
+        resource=entry.resource,
+        stack=stack,
+        author=author,
+        time=time,
+        changes=list(map(_lay_out_change, entry.findings)),
+        sentences=entry.sentences,
+        links=links,
+    )
+
+
+def _omit_values(finding: FindingDetails) -> Change:
+    return Change(finding.id, f"{finding.path}: the values could not be shown; see the JSON report")
+
+
+@fall_back_to(_omit_values)
+def _lay_out_change(finding: FindingDetails) -> Change:
+    if finding.policy_diff:
+        return Change(finding.id, finding.path, finding.policy_diff.splitlines())
+    if fits_in_line(finding):
+        return Change(finding.id, describe_change(finding))
+    return Change(finding.id, finding.path, format_diff(finding.expected, finding.live))
