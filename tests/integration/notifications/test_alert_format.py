@@ -64,7 +64,7 @@ def test_subject_and_commands_are_about_the_leading_finding(fleet: Shops, stacks
         assert [finding["id"] for finding in named] == [alert["leadingFinding"]]
         assert named[0]["summary"][:20] in alert["subject"]
         assert "These commands are only for the first finding: " in alert["text"]
-        assert ("They apply only to stack Shop0." in alert["text"]) is (len(stacks) > 1)
+        assert (" of Logs in stack Shop0." in alert["text"]) is (len(stacks) > 1)
 
 
 def test_subject_about_a_hidden_finding_offers_no_revert_of_another(fleet: Shops) -> None:

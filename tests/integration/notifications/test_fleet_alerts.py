@@ -55,7 +55,7 @@ class TestGrouping:
         fleet.subscribe(*STACKS)
         fleet.subscribe("Shop5", destination=STRANGER)
         (alert,) = fleet.run()
-        heading, stack, value, *_ = alert["text"].splitlines()
+        heading, _title, stack, value, *_ = alert["text"].splitlines()
         assert ("2 different values" in heading, "Shop5" in stack, "999988887777" in value) == (True,) * 3
 
     def test_other_name_of_a_child_is_not_another_value(self, fleet: Shops) -> None:
@@ -69,7 +69,7 @@ class TestGrouping:
         for number, stack in enumerate(STACKS):
             fleet.subscribe(stack, destination=f"{STRANGER if number == 5 else ARCHIVE}{number}")
         (alert,) = fleet.run()
-        heading, stack, *_ = alert["text"].splitlines()
+        heading, _title, stack, *_ = alert["text"].splitlines()
         assert (heading.endswith("Other accounts: 999988887777, 444455556666."), "Shop5" in stack) == (
             True,
             True,

@@ -126,7 +126,7 @@ def test_end_or_late_author_does_not_rate_the_subject(
 
     enqueue(change, build_change(2, severity="low", logical_id="Jobs"))
     (digest,) = run_digest(shop, DAYS[1])
-    assert digest["subject"] == "INFO [digest] Driftwarden: has ended: the delay is 2 (Jobs in Shop)"
+    assert digest["subject"] == "INFO [digest] Driftwarden: no longer open: the delay is 2 (Jobs in Shop)"
 
 
 @pytest.mark.parametrize(
@@ -208,7 +208,7 @@ def test_critical_finding_comes_first_once_and_is_then_counted(shop: WatchedStac
 
     assert [digest["subject"] for digest in (first, second, third)] == [
         "CRITICAL [digest] Driftwarden: port 22 is open to the internet (Group in Shop)",
-        "INFO [digest] Driftwarden: has ended: the delay is 2 (Queue in Shop); 1 critical open",
+        "INFO [digest] Driftwarden: no longer open: the delay is 2 (Queue in Shop); 1 critical open",
         "INFO [digest] Driftwarden: no changes; 1 critical open",
     ]
     assert [digest.get("severity") for digest in (first, second, third)] == ["critical", None, None]

@@ -246,7 +246,7 @@ def _summarize_line(line: AlertDigestLine) -> str:
     if line.section == "open":
         return f"still open: {remove_details(line.summary)}"
     if not line.is_open:
-        return f"has ended: {remove_details(line.summary)}"
+        return f"no longer open: {remove_details(line.summary)}"
     return remove_details(line.summary)
 
 
