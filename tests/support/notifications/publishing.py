@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
+import time_machine
+
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.findings.storage.scan_lease import NOTHING_UNSAVED
@@ -17,7 +19,6 @@ from scan_stack import alerts, sinks, storage
 from scan_stack.comparison import Comparison
 from scan_stack.context import LambdaInvocation, ScanContext, create_context
 from scan_stack.response import build_response
-from tests.support import clock
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -76,6 +77,5 @@ def publish_comparison(context: ScanContext, comparison: Comparison) -> PublishR
 
 def publish_when_finished(context: ScanContext, comparison: Comparison) -> PublishResult:
     """Publish a scan's result at the time when its report says that it finished."""
-    # The clock stays there, because at the real time SQS would have discarded the messages.
-    clock.freeze(parse_timestamp(comparison.document.finished_at))
-    return publish_comparison(context, comparison)
+    with time_machine.travel(parse_timestamp(comparison.document.finished_at), tick=False):
+        return publish_comparison(context, comparison)

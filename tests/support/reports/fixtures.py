@@ -28,6 +28,7 @@ from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.secrets.by_value.redact import Redactor
 from runtime import function
 from scan_stack.comparison import Comparison
+from tests.support import clock
 from tests.support.findings.timelines import Factory, ScanTimeline
 from tests.support.notifications.alerts import assume_ends
 from tests.support.notifications.publishing import PublishResult, create_listed_context, publish_when_finished
@@ -126,6 +127,8 @@ def deliver(destinations: SimpleNamespace) -> Callable[..., PublishResult]:
 
     It also takes the event history of the resource `Bucket`, and fields of `ScannerSettings`.
     """
+    # Tests read the queues at the time of the earliest scan, so SQS neither discards nor repeats a message.
+    clock.freeze(FINISHED)
 
     def publish(document: ScanReport, trail: FakeCloudTrail | None = None, **settings: Any) -> PublishResult:
         inputs = None

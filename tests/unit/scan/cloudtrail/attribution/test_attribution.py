@@ -356,7 +356,7 @@ class TestSeveralFindings:
 
     def test_error_ends_the_search(self) -> None:
         trail = FakeCloudTrail(ReadOnly=[DENIED])
-        assert all("AccessDenied" in author.doubt for author in self.look_up(trail, 2))
+        assert all("allow cloudtrail:LookupEvents" in author.doubt for author in self.look_up(trail, 2))
         assert len(trail.requests) == 1
 
     def test_number_of_requests_is_limited(self) -> None:
