@@ -266,9 +266,15 @@ class PropertyContext:
             if parent is None:
                 return ABSENT
             return self.spec.default(parent)
-        if self.spec.has_default:
+        if self.spec.default is not ABSENT:
             return self.spec.default
 
+        schema_default = self._get_schema_default()
+        if self.spec.initial_value in (ABSENT, schema_default):
+            return schema_default
+        return ABSENT
+
+    def _get_schema_default(self) -> Any:
         if self.is_free_form:
             return ABSENT
         if self.shape.documented_default is not None:

@@ -163,7 +163,14 @@ TRAIL = ResourceType(
             evidence=RECORDED,
         ),
         "IncludeGlobalServiceEvents": Prop(empty=True, write=_UPDATE),
-        "InsightSelectors": Prop(read=_read_insights, write=_INSIGHTS, serialize=as_is, unset=[]),
+        "InsightSelectors": Prop(
+            read=_read_insights,
+            write=_INSIGHTS,
+            serialize=as_is,
+            unset=[],
+            never_defaulted=True,
+            evidence=RECORDED,
+        ),
         "IsLogging": Prop(
             response_path="logging",
             write=(_START, _STOP),

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import tag_list
@@ -17,6 +18,7 @@ from driftwarden.resources.spec.sources import (
     CDKD_READER,
     ERROR_MESSAGE,
     LIVE_REVERT,
+    TEMPLATE_REFERENCE,
     TERRAFORM,
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
@@ -34,6 +36,10 @@ _SINGLE_METRIC_FIELDS: Final = (
     "Period",
     "Unit",
 )
+
+
+def _get_default_datapoints(alarm: Properties) -> Any:
+    return alarm.get("EvaluationPeriods", ABSENT)
 
 
 def _check_not_target_tracking(update: ResourceUpdate) -> None:
@@ -94,9 +100,13 @@ ALARM = ResourceType(
         "AlarmDescription": Prop(empty="", write=_PUT),
         "AlarmName": Prop(),
         "ComparisonOperator": Prop(write=_PUT),
-        "DatapointsToAlarm": Prop(write=_PUT),
+        "DatapointsToAlarm": Prop(
+            write=_PUT, default=_get_default_datapoints, never_defaulted=True, evidence=TEMPLATE_REFERENCE
+        ),
         "Dimensions": Prop(empty=[], write=_PUT),
-        "EvaluateLowSampleCountPercentile": Prop(write=_PUT),
+        "EvaluateLowSampleCountPercentile": Prop(
+            write=_PUT, initial_value="evaluate", evidence="PutMetricAlarm reference"
+        ),
         "EvaluationCriteria": Prop(write=_PUT),
         "EvaluationInterval": Prop(write=_PUT),
         "EvaluationPeriods": Prop(write=_PUT),

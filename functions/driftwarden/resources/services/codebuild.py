@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, build_optional_policy
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import ChildCollection, ParentType
@@ -24,7 +25,13 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.sources import (
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+    TERRAFORM,
+    UNDOCUMENTED,
+)
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField, watch_elements
@@ -78,6 +85,13 @@ _CACHE: Final = pick_camel("Type", "Location", "Modes", "CacheNamespace")
 _VPC: Final = pick_camel("VpcId", "Subnets", "SecurityGroupIds")
 _LOGS: Final = pick_camel(CloudWatchLogs=("cloudWatchLogs", _CLOUDWATCH_LOGS), S3Logs=("s3Logs", _S3_LOGS))
 _DEFAULT_LOGS: Final = {"CloudWatchLogs": {"Status": "ENABLED"}, "S3Logs": {"Status": "DISABLED"}}
+
+
+def _get_initial_timeout(minutes: int, project: Properties) -> Any:
+    """Return a timeout's default, unless the builds run on Lambda, which has its own limit."""
+    if "LAMBDA" in str(get_path(project, "Environment.Type")):
+        return ABSENT
+    return minutes
 
 
 def _convert_logs(project: Mapping[str, Any]) -> dict[str, Any]:
@@ -282,6 +296,7 @@ PROJECT = ParentType(
             write=_SETTINGS,
             serialize=_CACHE,
         ),
+        "Cache.Type": Prop(initial_value="NO_CACHE", evidence=RECORDED),
         "ConcurrentBuildLimit": Prop(
             write=_SETTINGS, unset=-1, never_defaulted=True, evidence=SCHEMA_DESCRIPTION
         ),
@@ -309,8 +324,12 @@ PROJECT = ParentType(
         "LogsConfig.CloudWatchLogs": Prop(
             initial_value={"Status": "ENABLED"}, evidence="LogsConfig reference"
         ),
+        "LogsConfig.CloudWatchLogs.Status": Prop(initial_value="ENABLED", evidence="LogsConfig reference"),
+        "LogsConfig.S3Logs.Status": Prop(initial_value="DISABLED", evidence="LogsConfig reference"),
         "Name": Prop(),
-        "QueuedTimeoutInMinutes": Prop(write=_SETTINGS, unset=480),
+        "QueuedTimeoutInMinutes": Prop(
+            write=_SETTINGS, unset=480, initial_value=partial(_get_initial_timeout, 480), evidence=RECORDED
+        ),
         "ResourceAccessRole": Prop(empty="", write=_UPDATE_VISIBILITY, unset=ABSENT),
         "SecondaryArtifacts": Prop(
             map_items(_ARTIFACTS), empty=[], kind=ComparisonKind.SET, write=_UPDATE_SOURCE, evidence=TERRAFORM
@@ -331,7 +350,12 @@ PROJECT = ParentType(
         "Source.Auth": _SOURCE_AUTH,
         "SourceVersion": Prop(empty="", write=_UPDATE_SOURCE),
         "Tags": Prop(tag_list, empty=[], write=_SETTINGS, serialize=capitalize_keys()),
-        "TimeoutInMinutes": Prop(write=_SETTINGS, unset=60),
+        "TimeoutInMinutes": Prop(
+            write=_SETTINGS,
+            unset=60,
+            initial_value=partial(_get_initial_timeout, 60),
+            evidence=TEMPLATE_REFERENCE,
+        ),
         "Triggers": Prop(
             _convert_triggers,
             response_path="webhook",

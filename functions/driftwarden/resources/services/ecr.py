@@ -16,7 +16,7 @@ from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
@@ -143,7 +143,12 @@ REPOSITORY = ResourceType(
             request_path="imageScanningConfiguration.scanOnPush",
             serialize=lambda scan: scan.get("ScanOnPush", False),
         ),
-        "ImageTagMutability": Prop(write=_MUTABILITY, unset="MUTABLE"),
+        "ImageScanningConfiguration.ScanOnPush": Prop(
+            initial_value=False, evidence="ImageScanningConfiguration reference"
+        ),
+        "ImageTagMutability": Prop(
+            write=_MUTABILITY, unset="MUTABLE", initial_value="MUTABLE", evidence=TEMPLATE_REFERENCE
+        ),
         "ImageTagMutabilityExclusionFilters": Prop(
             non_empty(
                 map_items(

@@ -23,7 +23,7 @@ from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
@@ -161,6 +161,11 @@ FILE_SYSTEM = ParentType(
             serialize=as_is,
             unset={"Status": "DISABLED"},
         ),
+        "BackupPolicy.Status": Prop(
+            initial_value="DISABLED",
+            inherited_from=("AvailabilityZoneName",),
+            evidence="CreateFileSystem reference",
+        ),
         "Encrypted": Prop(),
         "FileSystemPolicy": Prop(
             non_empty(json_document),
@@ -205,7 +210,11 @@ FILE_SYSTEM = ParentType(
             read=_read_replication, never_defaulted=True, evidence="CreateReplicationConfiguration reference"
         ),
         "ThroughputMode": Prop(
-            write=_THROUGHPUT, unset="bursting", warn="the mode cannot change again for 24 hours"
+            write=_THROUGHPUT,
+            unset="bursting",
+            warn="the mode cannot change again for 24 hours",
+            initial_value="bursting",
+            evidence=TEMPLATE_REFERENCE,
         ),
     },
     dependencies=(

@@ -25,7 +25,7 @@ from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty, scaled_between
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.value_pairs import pair_sets
@@ -171,9 +171,25 @@ CLUSTER = ParentType(
     not_found_codes=("ResourceNotFoundException",),
     children=(_ACCESS_ENTRIES,),
     properties={
+        "AccessConfig.AuthenticationMode": Prop(
+            initial_value="CONFIG_MAP",
+            inherited_from=("ComputeConfig", "OutpostConfig", "RemoteNetworkConfig"),
+            evidence=TEMPLATE_REFERENCE,
+        ),
+        "ControlPlaneScalingConfig.Tier": Prop(initial_value="standard", evidence=RECORDED),
+        "Logging.ClusterLogging.EnabledTypes": Prop(never_defaulted=True, evidence=RECORDED),
+        "ResourcesVpcConfig.EndpointPrivateAccess": Prop(
+            initial_value=False, inherited_from=("OutpostConfig",), evidence=TEMPLATE_REFERENCE
+        ),
+        "ResourcesVpcConfig.EndpointPublicAccess": Prop(
+            initial_value=True, inherited_from=("OutpostConfig",), evidence=TEMPLATE_REFERENCE
+        ),
         "ResourcesVpcConfig.PublicAccessCidrs": Prop(
             initial_value=_get_initial_ranges, evidence="VpcConfigRequest reference"
-        )
+        ),
+        "UpgradePolicy.SupportType": Prop(
+            initial_value="EXTENDED", inherited_from=("OutpostConfig",), evidence="CreateCluster reference"
+        ),
     },
 )
 

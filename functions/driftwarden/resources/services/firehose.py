@@ -12,7 +12,7 @@ from driftwarden.resources.spec.converters import ConvertFunction, pick, tag_lis
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import WatchedField
@@ -199,6 +199,17 @@ DELIVERY_STREAM = ResourceType(
         "ElasticsearchDestinationConfiguration": Prop(read=_build_destination_reader("Elasticsearch")),
         f"Elasticsearch{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "ExtendedS3DestinationConfiguration": Prop(read=_build_destination_reader("ExtendedS3")),
+        "ExtendedS3DestinationConfiguration.BufferingHints.IntervalInSeconds": Prop(
+            initial_value=300,
+            inherited_from=("S3DestinationConfiguration",),
+            evidence="BufferingHints reference",
+        ),
+        "ExtendedS3DestinationConfiguration.CompressionFormat": Prop(
+            initial_value="UNCOMPRESSED",
+            inherited_from=("S3DestinationConfiguration",),
+            evidence=TEMPLATE_REFERENCE,
+        ),
+        "ExtendedS3DestinationConfiguration.S3BackupMode": Prop(initial_value="Disabled", evidence=RECORDED),
         f"ExtendedS3{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "HttpEndpointDestinationConfiguration": Prop(read=_build_destination_reader("HttpEndpoint")),
         f"HttpEndpoint{_PARAMETERS}": _PROCESSOR_PARAMETERS,

@@ -15,6 +15,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, list_or_empty
+from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
@@ -201,7 +202,9 @@ STREAM = ParentType(
             survives_deploy=True,
             evidence="the AWS CLI's example for enable-enhanced-monitoring",
         ),
-        "MaxRecordSizeInKiB": Prop(response_path="summary.MaxRecordSizeInKiB", write=_SIZE),
+        "MaxRecordSizeInKiB": Prop(
+            response_path="summary.MaxRecordSizeInKiB", write=_SIZE, initial_value=1024, evidence=RECORDED
+        ),
         "Name": Prop(response_path="StreamName"),
         "RecordDistributionStrategy": Prop(response_path="summary.RecordDistributionStrategy"),
         "RetentionPeriodHours": Prop(
@@ -225,9 +228,11 @@ STREAM = ParentType(
             write=_ENCRYPTION,
             warn="record encryption changes, and consumers need access to the key",
         ),
+        "StreamEncryption.KeyId": Prop(never_defaulted=True, evidence=RECORDED),
         "StreamModeDetails": Prop(
             wrap_in("StreamMode"), response_path="StreamModeDetails.StreamMode", write=_MODE, serialize=as_is
         ),
+        "StreamModeDetails.StreamMode": Prop(initial_value="PROVISIONED", evidence=RECORDED),
         "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
     },
     dependencies=(

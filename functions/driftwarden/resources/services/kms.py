@@ -26,7 +26,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import WatchedField, watch_additions
@@ -227,7 +227,12 @@ KEY = ParentType(
         "KeyUsage": Prop(),
         "MultiRegion": Prop(),
         "Origin": Prop(),
-        "RotationPeriodInDays": Prop(response_path="rotation.RotationPeriodInDays", write=_ROTATE),
+        "RotationPeriodInDays": Prop(
+            response_path="rotation.RotationPeriodInDays",
+            write=_ROTATE,
+            initial_value=365,
+            evidence=TEMPLATE_REFERENCE,
+        ),
         "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
     },
     dependencies=(

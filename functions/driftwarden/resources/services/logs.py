@@ -336,6 +336,9 @@ DELIVERY = ResourceType(
 
 SUBSCRIPTION_FILTER = ResourceType(
     name="AWS::Logs::SubscriptionFilter",
+    properties={
+        "Distribution": Prop(initial_value="ByLogStream", evidence="PutSubscriptionFilter reference"),
+    },
     dependencies=(
         Dependency(
             ("RoleArn",),

@@ -54,6 +54,12 @@ DOMAIN = ResourceType(
     attributes={"Arn": build_arn_template("es", "domain/{id}"), "DomainArn": "{attrs.Arn}"},
     properties={
         "AdvancedOptions": Prop(initial_value=UNKNOWN, evidence=RECORDED),
+        "ClusterConfig.DedicatedMasterEnabled": Prop(initial_value=False, evidence=RECORDED),
+        "ClusterConfig.WarmEnabled": Prop(initial_value=False, evidence=RECORDED),
+        "ClusterConfig.ZoneAwarenessEnabled": Prop(initial_value=False, evidence=RECORDED),
+        "CognitoOptions.Enabled": Prop(initial_value=False, evidence=RECORDED),
+        "DomainEndpointOptions.CustomEndpointEnabled": Prop(initial_value=False, evidence=RECORDED),
+        "IPAddressType": Prop(initial_value="ipv4", evidence=RECORDED),
     },
     update_handler=UpdateHandler(
         not_resent=("AdvancedSecurityOptions.MasterUserOptions",),

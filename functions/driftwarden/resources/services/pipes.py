@@ -3,6 +3,7 @@
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.supplement import build_object_reader
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
@@ -21,6 +22,8 @@ PIPE = ResourceType(
         properties={name: build_object_reader(name) for name in ("SourceParameters", "TargetParameters")},
     ),
     properties={
+        "Description": Prop(never_defaulted=True, evidence=RECORDED),
+        "DesiredState": Prop(initial_value="RUNNING", evidence=RECORDED),
         "SourceParameters": _PARAMETERS,
         "SourceParameters.FilterCriteria.Filters": Prop(
             kind=ComparisonKind.SET,

@@ -10,11 +10,11 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if, get_setting
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
-from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.prop import Prop, build_default_group
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, refers_to
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
@@ -104,11 +104,29 @@ CLUSTER = ResourceType(
             survives_deploy=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
+        "ClusterParameterGroupName": Prop(
+            initial_value=build_default_group("ClusterParameterGroupName"),
+            never_defaulted=True,
+            inherited_from=("SnapshotIdentifier",),
+            evidence=TEMPLATE_REFERENCE,
+        ),
         "ClusterType": Prop(
             unreadable_reason="derived from the number of nodes",
             evidence="Cluster reference: the response has no such field",
         ),
         "DestinationRegion": Prop(never_defaulted=True, evidence="EnableSnapshotCopy reference"),
+        "EnhancedVpcRouting": Prop(
+            initial_value=False, inherited_from=("SnapshotIdentifier",), evidence=TEMPLATE_REFERENCE
+        ),
+        "MaintenanceTrackName": Prop(
+            initial_value="current", inherited_from=("SnapshotIdentifier",), evidence=RECORDED
+        ),
+        "ManualSnapshotRetentionPeriod": Prop(
+            initial_value=-1, inherited_from=("SnapshotIdentifier",), evidence=RECORDED
+        ),
+        "MultiAZ": Prop(
+            initial_value=False, inherited_from=("SnapshotIdentifier",), evidence=TEMPLATE_REFERENCE
+        ),
         "NodeType": Prop(
             controlled_by=_accept_scheduled_resize("NodeType"), evidence="ScheduledActionType reference"
         ),

@@ -15,7 +15,7 @@ from driftwarden.resources.spec.iam_actions import (
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
@@ -73,7 +73,7 @@ SCHEDULE = ResourceType(
         "ActionAfterCompletion": WatchedField("ActionAfterCompletion", empty="NONE", safe=("NONE",)),
     },
     properties={
-        "Description": Prop(write=_SCHEDULE),
+        "Description": Prop(write=_SCHEDULE, never_defaulted=True, evidence=RECORDED),
         "EndDate": Prop(iso_time, write=_SCHEDULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "FlexibleTimeWindow": Prop(
             write=_SCHEDULE, refuse=RevertWarning("a schedule requires FlexibleTimeWindow", becomes_empty)
@@ -86,7 +86,7 @@ SCHEDULE = ResourceType(
         "ScheduleExpression": Prop(
             write=_SCHEDULE, refuse=RevertWarning("a schedule requires an expression", becomes_empty)
         ),
-        "ScheduleExpressionTimezone": Prop(write=_SCHEDULE),
+        "ScheduleExpressionTimezone": Prop(write=_SCHEDULE, initial_value="UTC", evidence=RECORDED),
         "StartDate": Prop(iso_time, write=_SCHEDULE),
         "State": Prop(
             default="ENABLED",
@@ -104,6 +104,9 @@ SCHEDULE = ResourceType(
             kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST if omitted"
         ),
         "Target.EcsParameters.TaskCount": Prop(default=1, evidence="EcsParameters reference"),
+        "Target.Input": Prop(never_defaulted=True, evidence=RECORDED),
+        "Target.RetryPolicy.MaximumEventAgeInSeconds": Prop(initial_value=86400, evidence=RECORDED),
+        "Target.RetryPolicy.MaximumRetryAttempts": Prop(initial_value=185, evidence=RECORDED),
     },
     dependencies=(
         only_with(

@@ -118,6 +118,8 @@ SECRET = ParentType(
         "KmsKeyId": Prop(
             empty="",
             default="alias/aws/secretsmanager",
+            # The default is an alias, which would match any key of the account.
+            initial_value="",
             unset="",
             # Without these, the stored versions keep the other key (UpdateSecret reference).
             dependent_actions=(*KEY_USE, "kms:Encrypt"),

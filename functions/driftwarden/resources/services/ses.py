@@ -64,7 +64,10 @@ EMAIL_IDENTITY = ParentType(
     service="sesv2",
     not_found_codes=("NotFoundException",),
     children=(_POLICIES,),
-    properties={"DkimAttributes.SigningEnabled": Prop(initial_value=True, evidence=RECORDED)},
+    properties={
+        "DkimAttributes.SigningEnabled": Prop(initial_value=True, evidence=RECORDED),
+        "FeedbackAttributes.EmailForwardingEnabled": Prop(initial_value=True, evidence=RECORDED),
+    },
 )
 
 RECEIPT_RULE = ResourceType(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
@@ -21,7 +22,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import ResourceDeletedError
-from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
+from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
@@ -96,20 +97,38 @@ QUEUE = ParentType(
     },
     creation_marker="CreatedTimestamp",
     properties={
-        "ContentBasedDeduplication": Prop(flag, write=_ATTRIBUTES, unset=False),
-        "DeduplicationScope": _build_fifo_prop("DeduplicationScope", unset="queue"),
+        "ContentBasedDeduplication": Prop(
+            flag, write=_ATTRIBUTES, unset=False, initial_value=False, evidence=RECORDED
+        ),
+        "DeduplicationScope": replace(
+            _build_fifo_prop("DeduplicationScope", unset="queue"), initial_value="queue", evidence=RECORDED
+        ),
         "DelaySeconds": Prop(number, default=0, write=_ATTRIBUTES),
         "FifoQueue": Prop(flag),
-        "FifoThroughputLimit": _build_fifo_prop("FifoThroughputLimit", unset="perQueue"),
-        "KmsDataKeyReusePeriodSeconds": Prop(number, write=_ATTRIBUTES, unset=300),
+        "FifoThroughputLimit": replace(
+            _build_fifo_prop("FifoThroughputLimit", unset="perQueue"),
+            initial_value="perQueue",
+            evidence=RECORDED,
+        ),
+        "KmsDataKeyReusePeriodSeconds": Prop(
+            number, write=_ATTRIBUTES, unset=300, initial_value=300, evidence=TEMPLATE_REFERENCE
+        ),
         "KmsMasterKeyId": Prop(
             empty="",
             write=_ATTRIBUTES,
             warn="producers and consumers without access to that key fail",
             kind=ComparisonKind.TEXT,
-            evidence="GetQueueAttributes reference",
+            never_defaulted=True,
+            evidence=f"GetQueueAttributes reference; {RECORDED}",
         ),
-        "MaximumMessageSize": Prop(number, write=_ATTRIBUTES, unset=1_048_576),
+        "MaximumMessageSize": Prop(
+            number,
+            write=_ATTRIBUTES,
+            unset=1_048_576,
+            initial_value=1048576,
+            earlier_defaults=(262144,),
+            evidence="CreateQueue reference; 256 KiB until August 2025",
+        ),
         "MessageRetentionPeriod": Prop(
             number,
             default=345600,

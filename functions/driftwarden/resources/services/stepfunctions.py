@@ -16,7 +16,7 @@ from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -86,6 +86,8 @@ STATE_MACHINE = ResourceType(
             write=_STATE_MACHINE,
             unset={"Type": "AWS_OWNED_KEY"},
             warn="executions and their readers need access to the new key",
+            initial_value={"Type": "AWS_OWNED_KEY"},
+            evidence=RECORDED,
         ),
         "LoggingConfiguration": Prop(
             pick(
@@ -101,6 +103,7 @@ STATE_MACHINE = ResourceType(
             unset={"Level": "OFF", "IncludeExecutionData": False, "Destinations": []},
         ),
         "LoggingConfiguration.IncludeExecutionData": Prop(default=False, evidence=UNDOCUMENTED),
+        "LoggingConfiguration.Level": Prop(initial_value="OFF", evidence=TEMPLATE_REFERENCE),
         "RoleArn": Prop(write=_ROLE),
         "StateMachineName": Prop(response_path="name"),
         "StateMachineType": Prop(
@@ -114,6 +117,7 @@ STATE_MACHINE = ResourceType(
             write=_STATE_MACHINE,
             request_path="tracingConfiguration.enabled",
         ),
+        "TracingConfiguration.Enabled": Prop(initial_value=False, evidence=RECORDED),
     },
     expansions=(expand_s3_object("Definition", is_document=True),),
     dependencies=(

@@ -87,12 +87,14 @@ class Prop:
         default: The AWS default, or a function of the live parent object that returns it (ABSENT if unknown).
             Unlike a default in the schema, it makes any other undeclared value a finding of the first scan.
         initial_value: Value that the service sets if none is declared; UNKNOWN matches any. Unlike a
-            `default`, it is not equivalent to a missing value. May be a function of the live resource. For
+            `default`, it is not equivalent to a missing value, unless the schema has the same default. May be
+            a function of the live resource, which must allow for missing properties. For
             AT_LEAST and ATTRIBUTES lists: the known elements, each identified by its first field.
         earlier_defaults: Values that AWS set in earlier years. Only a snapshot shows that one is an edit.
         inherited_from: Properties that determine the value, such as the snapshot that a database restores.
             If the template has one, the default does not apply.
-        never_defaulted: AWS never sets the property itself, so an undeclared value is drift.
+        never_defaulted: AWS never sets the property itself, so an undeclared value is drift. If a function
+            supplies the default or initial value, this applies where it returns ABSENT.
         rewritten_reason: Why the service changes the value at run time, unless the template declares it.
 
     Comparing values that other resources change:
@@ -242,6 +244,21 @@ class Prop:
 def declares_any(*names: str) -> Callable[[Mapping[str, Any]], bool]:
     """Build a `Prop.ignored_if` that holds if the template has one of these properties."""
     return lambda template: any(template.get(name) for name in names)
+
+
+def build_default_group(name: str) -> Callable[[Mapping[str, Any]], Any]:
+    """Build the `initial_value` of the property `name`, which is a parameter group or an option group.
+
+    AWS's own group depends on the engine's version, as in `default.postgres18` or `default:mysql-8-0`. No
+    other group can have such a name. Also set `never_defaulted`, which reports those.
+    """
+
+    def get_group(live: Mapping[str, Any]) -> Any:
+        if str(live.get(name)).startswith(("default.", "default:")):
+            return live[name]
+        return ABSENT
+
+    return get_group
 
 
 TERRAFORM_SET: Final = Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)

@@ -11,11 +11,14 @@ TERRAFORM: Final = "Terraform's AWS provider also treats the list as unordered"
 """The attribute of that name in the provider's schema is a set."""
 
 RECORDED: Final = "a recorded AWS response for an unmodified resource"
-"""Without the declaration, that response would be reported as drift."""
 
 BUG_REPORT: Final = "a public bug report about a drift tool"
 
 LIVE_REVERT: Final = "cdk-real-drift's `src/revert`, which reports the results of updates in a real account"
+
+LIVE_DEFAULT: Final = "cdk-real-drift's `src/normalize`, which lists the values of new resources on AWS"
+
+TEMPLATE_REFERENCE: Final = "its entry in the CloudFormation Template Reference"
 
 SCHEMA_DESCRIPTION: Final = "its description in the registry schema"
 

@@ -19,7 +19,7 @@ from driftwarden.resources.spec.converters import json_document, non_empty, pick
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED
+from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
@@ -57,7 +57,9 @@ AUTHORIZER = ResourceType(
     properties={
         "AuthType": Prop(write=_AUTHORIZER),
         "AuthorizerCredentials": Prop(empty="", write=_AUTHORIZER),
-        "AuthorizerResultTtlInSeconds": Prop(write=_AUTHORIZER, unset=300),
+        "AuthorizerResultTtlInSeconds": Prop(
+            write=_AUTHORIZER, unset=300, initial_value=300, evidence=TEMPLATE_REFERENCE
+        ),
         "AuthorizerUri": Prop(
             empty="",
             write=_AUTHORIZER,
@@ -133,6 +135,7 @@ _API_READER = ResourceType(
     },
 )
 
+_API_SOURCES = (*DEFINITION.sources, "CloneFrom")
 _API = build_patch_write("UpdateRestApi", {"restApiId": "{id}"})
 
 API = ParentType(
@@ -149,8 +152,17 @@ API = ParentType(
     expansions=(DEFINITION,),
     derived_from={"Description": DEFINITION.sources},
     properties={
+        "ApiKeySourceType": Prop(initial_value="HEADER", inherited_from=_API_SOURCES, evidence=RECORDED),
         "BinaryMediaTypes": Prop(write=_API, request_path="/binaryMediaTypes", unset=[]),
-        "MinimumCompressionSize": Prop(write=_API, request_path="/minimumCompressionSize", unset=""),
+        "Description": Prop(never_defaulted=True, inherited_from=_API_SOURCES, evidence=RECORDED),
+        "MinimumCompressionSize": Prop(
+            write=_API,
+            request_path="/minimumCompressionSize",
+            unset="",
+            never_defaulted=True,
+            inherited_from=_API_SOURCES,
+            evidence=RECORDED,
+        ),
         "Policy": Prop(
             never_defaulted=True,
             write=_API,

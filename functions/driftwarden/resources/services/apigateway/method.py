@@ -22,7 +22,14 @@ from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import mapping_or_empty
-from driftwarden.resources.spec.sources import CDKD_PROVIDER, ERROR_MESSAGE, SCHEMA_DESCRIPTION, UNDOCUMENTED
+from driftwarden.resources.spec.sources import (
+    CDKD_PROVIDER,
+    ERROR_MESSAGE,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+    UNDOCUMENTED,
+)
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import as_is
@@ -154,9 +161,13 @@ METHOD = ResourceType(
             ),
         ),
         "Integration.ConnectionType": Prop(default="INTERNET", evidence="Integration reference"),
+        "Integration.ContentHandling": Prop(never_defaulted=True, evidence=RECORDED),
         "Integration.IntegrationResponses": Prop(
             kind=ComparisonKind.SET, evidence="Integration reference: a map by status code"
         ),
+        "Integration.PassthroughBehavior": Prop(initial_value="WHEN_NO_MATCH", evidence=RECORDED),
+        "Integration.ResponseTransferMode": Prop(initial_value="BUFFERED", evidence=TEMPLATE_REFERENCE),
+        "Integration.TimeoutInMillis": Prop(initial_value=29000, evidence=TEMPLATE_REFERENCE),
         "Integration.TlsConfig": replace(
             API_ONLY_FIELD,
             initial_value={"InsecureSkipVerification": False},
@@ -167,7 +178,7 @@ METHOD = ResourceType(
             kind=KeyedList(("StatusCode",)),
             evidence="Method reference: a map by status code",
         ),
-        "OperationName": Prop(write=_METHOD, unset=""),
+        "OperationName": Prop(write=_METHOD, unset="", never_defaulted=True, evidence=RECORDED),
         "RequestModels": Prop(write=_METHOD, unset={}),
         "RequestParameters": Prop(write=(_ADD_PARAMETERS, _REMOVE_PARAMETERS), unset={}),
         "RequestValidatorId": Prop(

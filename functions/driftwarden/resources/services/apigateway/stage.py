@@ -32,7 +32,7 @@ from driftwarden.resources.spec.converters import (
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, TagWrite
@@ -92,7 +92,11 @@ STAGE = ParentType(
             evidence=SCHEMA_DESCRIPTION,
         ),
         "CacheClusterEnabled": Prop(
-            write=_STAGE, unset=False, warn="the cache is flushed and takes minutes to update"
+            write=_STAGE,
+            unset=False,
+            warn="the cache is flushed and takes minutes to update",
+            initial_value=False,
+            evidence=RECORDED,
         ),
         "CacheClusterSize": Prop(write=_STAGE, warn="the cache is flushed and takes minutes to update"),
         "CanarySetting": Prop(
@@ -132,7 +136,7 @@ STAGE = ParentType(
         "RestApiId": Prop(response_path="props.RestApiId"),
         "StageName": Prop(),
         "Tags": Prop(tag_list, write=_TAGS),
-        "TracingEnabled": Prop(write=_STAGE, unset=False),
+        "TracingEnabled": Prop(write=_STAGE, unset=False, initial_value=False, evidence=RECORDED),
         "Variables": Prop(write=_STAGE, unset={}, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
     },
     children=(METHOD_OVERRIDES,),

@@ -9,12 +9,13 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.dependencies import Dependency, get_number
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 
 API_KEY = ResourceType(
     name="AWS::ApiGateway::ApiKey",
     properties={
+        "Description": Prop(never_defaulted=True, evidence=RECORDED),
         "StageKeys": Prop(
             kind=ComparisonKind.SET, evidence="ApiKey reference: the stages that it is associated with"
         ),

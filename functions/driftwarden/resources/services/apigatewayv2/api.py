@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
@@ -27,7 +28,13 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
-from driftwarden.resources.spec.sources import ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import (
+    ERROR_MESSAGE,
+    LIVE_DEFAULT,
+    LIVE_REVERT,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+)
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
@@ -77,7 +84,9 @@ API = ParentType(
         "DisableExecuteApiEndpoint": Prop(
             write=_API, unset=False, warn=RevertWarning("the default endpoint is enabled", becomes(False))
         ),
-        "IpAddressType": Prop(write=_API),
+        "IpAddressType": Prop(
+            write=_API, initial_value="ipv4", inherited_from=DEFINITION.sources, evidence=LIVE_DEFAULT
+        ),
         "Name": Prop(
             empty="", initial_value=UNKNOWN, write=_API, unset=ABSENT, evidence="ImportApi reference"
         ),
@@ -159,8 +168,14 @@ STAGE = ResourceType(
         "AutoDeploy": Prop(empty=False, write=_STAGE),
         "ClientCertificateId": Prop(write=_STAGE, unset=""),
         "DefaultRouteSettings": Prop(write=_STAGE, unset={"DetailedMetricsEnabled": False}),
-        "DefaultRouteSettings.ThrottlingBurstLimit": _THROTTLING_LIMIT,
-        "DefaultRouteSettings.ThrottlingRateLimit": _THROTTLING_LIMIT,
+        "DefaultRouteSettings.DetailedMetricsEnabled": Prop(initial_value=False, evidence=RECORDED),
+        "DefaultRouteSettings.LoggingLevel": Prop(initial_value="OFF", evidence=RECORDED),
+        "DefaultRouteSettings.ThrottlingBurstLimit": replace(
+            _THROTTLING_LIMIT, never_defaulted=True, evidence=RECORDED
+        ),
+        "DefaultRouteSettings.ThrottlingRateLimit": replace(
+            _THROTTLING_LIMIT, never_defaulted=True, evidence=RECORDED
+        ),
         "DeploymentId": Prop(
             read=_read_deployment_id,
             write=_STAGE,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.services.apigatewayv2 import shared
 from driftwarden.resources.spec.controllers import ControlledValue, get_setting
 from driftwarden.resources.spec.converters import number, pick
@@ -13,12 +13,20 @@ from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, read_only_if
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import CDKD_PROVIDER, LIVE_REVERT, RECORDED
+from driftwarden.resources.spec.sources import CDKD_PROVIDER, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.writes import Write, as_is
 
 _WITH_URI: Final = frozenset({"AWS", "AWS_PROXY", "HTTP", "HTTP_PROXY"})
+
+
+def _get_initial_timeout(integration: Properties) -> Any:
+    """Allow the defaults of both WebSocket and HTTP APIs, because an integration does not name its kind."""
+    timeout = integration.get("TimeoutInMillis")
+    if timeout in (29000, 30000):
+        return timeout
+    return ABSENT
 
 
 def _drop_unused_tls(value: ControlledValue) -> Any:
@@ -105,7 +113,7 @@ INTEGRATION = ResourceType(
         ),
         "ContentHandlingStrategy": Prop(write=_INTEGRATION),
         "CredentialsArn": Prop(write=_INTEGRATION),
-        "Description": Prop(write=_INTEGRATION, unset=""),
+        "Description": Prop(write=_INTEGRATION, unset="", never_defaulted=True, evidence=RECORDED),
         "IntegrationMethod": Prop(
             empty="", initial_value=UNKNOWN, write=_INTEGRATION, unset=ABSENT, evidence=RECORDED
         ),
@@ -129,7 +137,12 @@ INTEGRATION = ResourceType(
             unset={},
         ),
         "TemplateSelectionExpression": Prop(write=_INTEGRATION),
-        "TimeoutInMillis": Prop(write=_INTEGRATION),
+        "TimeoutInMillis": Prop(
+            write=_INTEGRATION,
+            initial_value=_get_initial_timeout,
+            never_defaulted=True,
+            evidence=TEMPLATE_REFERENCE,
+        ),
         "TlsConfig": Prop(
             write=_INTEGRATION, controlled_by=_drop_unused_tls, survives_deploy=True, evidence=CDKD_PROVIDER
         ),

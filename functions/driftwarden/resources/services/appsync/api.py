@@ -34,7 +34,7 @@ from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import CDKD_READER, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import CDKD_READER, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write
@@ -173,15 +173,15 @@ GRAPHQL_API = ParentType(
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
-        "IntrospectionConfig": Prop(write=_API),
+        "IntrospectionConfig": Prop(write=_API, initial_value="ENABLED", evidence=TEMPLATE_REFERENCE),
         "LambdaAuthorizerConfig": Prop(capitalize_keys(), write=_API),
         "LogConfig": Prop(capitalize_keys(), empty={}, write=_API),
         "MergedApiExecutionRoleArn": Prop(write=_API),
         "Name": Prop(write=_API),
         "OpenIDConnectConfig": Prop(capitalize_keys(), write=_API),
         "OwnerContact": Prop(write=_API),
-        "QueryDepthLimit": Prop(write=_API),
-        "ResolverCountLimit": Prop(write=_API),
+        "QueryDepthLimit": Prop(write=_API, initial_value=0, evidence=TEMPLATE_REFERENCE),
+        "ResolverCountLimit": Prop(write=_API, initial_value=0, evidence=TEMPLATE_REFERENCE),
         "Tags": Prop(tag_list, empty=[], write=_API_TAGS),
         "UserPoolConfig": Prop(capitalize_keys(), write=_API),
         "Visibility": Prop(),

@@ -32,7 +32,13 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sorting import sort_by
-from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.sources import (
+    CDKD_READER,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+    TERRAFORM,
+)
 from driftwarden.resources.spec.warnings import (
     CARRIES_TRAFFIC,
     RevertWarning,
@@ -378,6 +384,9 @@ AUTO_SCALING_GROUP = ParentType(
     properties={
         "AutoScalingGroupName": Prop(),
         "AvailabilityZoneDistribution": Prop(write=_GROUP),
+        "AvailabilityZoneDistribution.CapacityDistributionStrategy": Prop(
+            initial_value="balanced-best-effort", evidence=TEMPLATE_REFERENCE
+        ),
         "AvailabilityZoneIds": Prop(non_empty()),
         "AvailabilityZoneImpairmentPolicy": Prop(write=_GROUP),
         "AvailabilityZones": Prop(empty=[], write=_GROUP, unset=ABSENT, evidence=CDKD_READER),
@@ -385,9 +394,19 @@ AUTO_SCALING_GROUP = ParentType(
         "CapacityReservationSpecification": Prop(write=_GROUP),
         "Context": Prop(write=_GROUP),
         "Cooldown": Prop(
-            response_path="DefaultCooldown", write=_GROUP, request_path="DefaultCooldown", unset=300
+            response_path="DefaultCooldown",
+            write=_GROUP,
+            request_path="DefaultCooldown",
+            unset=300,
+            initial_value="300",
+            evidence=TEMPLATE_REFERENCE,
         ),
-        "DefaultInstanceWarmup": Prop(write=_GROUP, unset=-1),
+        "DefaultInstanceWarmup": Prop(
+            write=_GROUP,
+            unset=-1,
+            initial_value=-1,
+            evidence="CreateAutoScalingGroup reference: none, which is written as -1",
+        ),
         "DeletionProtection": Prop(
             empty="none",
             write=_GROUP,
@@ -400,14 +419,17 @@ AUTO_SCALING_GROUP = ParentType(
             evidence=SCHEMA_DESCRIPTION,
         ),
         "DesiredCapacityType": Prop(write=_GROUP, unset="units"),
-        "HealthCheckGracePeriod": Prop(write=_GROUP, unset=0),
-        "HealthCheckType": Prop(write=_GROUP, unset="EC2"),
+        "HealthCheckGracePeriod": Prop(write=_GROUP, unset=0, initial_value=0, evidence=TEMPLATE_REFERENCE),
+        "HealthCheckType": Prop(write=_GROUP, unset="EC2", initial_value="EC2", evidence=TEMPLATE_REFERENCE),
         "InstanceLifecyclePolicy": Prop(
             write=_GROUP, unset={"RetentionTriggers": {"TerminateHookAbandon": "terminate"}}
         ),
         "InstanceLifecyclePolicy.RetentionTriggers.TerminateHookAbandon": Prop(default="terminate"),
         "InstanceMaintenancePolicy": Prop(
-            write=_GROUP, unset={"MinHealthyPercentage": -1, "MaxHealthyPercentage": -1}
+            write=_GROUP,
+            unset={"MinHealthyPercentage": -1, "MaxHealthyPercentage": -1},
+            initial_value={"MinHealthyPercentage": -1, "MaxHealthyPercentage": -1},
+            evidence="InstanceMaintenancePolicy reference: -1 means none",
         ),
         "LaunchConfigurationName": Prop(),
         "LaunchTemplate": Prop(
@@ -421,7 +443,12 @@ AUTO_SCALING_GROUP = ParentType(
             _convert_hooks, response_path="hooks", empty=[], write=_HOOKS, owned_by=find_managed_hooks
         ),
         "LoadBalancerNames": _ATTACHED_IDS,
-        "MaxInstanceLifetime": Prop(write=_GROUP, unset=0),
+        "MaxInstanceLifetime": Prop(
+            write=_GROUP,
+            unset=0,
+            initial_value=0,
+            evidence="UpdateAutoScalingGroup reference: none, which is written as 0",
+        ),
         "MaxSize": Prop(
             empty=0,
             write=_GROUP,

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from copy import copy
+from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Properties
@@ -22,8 +23,15 @@ from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import EmptyResponseError
-from driftwarden.resources.spec.sources import DOMAIN_NAMES, LIVE_REVERT, NOT_IN_RESPONSE, RECORDED, TERRAFORM
+from driftwarden.resources.spec.responses import EmptyResponseError, get_path
+from driftwarden.resources.spec.sources import (
+    DOMAIN_NAMES,
+    LIVE_REVERT,
+    NOT_IN_RESPONSE,
+    RECORDED,
+    TEMPLATE_REFERENCE,
+    TERRAFORM,
+)
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields, find_objects
@@ -31,6 +39,13 @@ from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
 _NOT_FOUND_CODES = ("NoSuchDistribution",)
+
+
+def _get_initial_price_class(distribution: Properties) -> Any:
+    """A multi-tenant distribution has no price class (DistributionConfig reference)."""
+    if get_path(distribution, "DistributionConfig.ConnectionMode") == "tenant-only":
+        return ABSENT
+    return "PriceClass_All"
 
 
 def _extract_config(response: Any, _: ResourceRead) -> Any:
@@ -167,20 +182,42 @@ DISTRIBUTION = ResourceType(
         "DistributionConfig.CacheBehaviors.*.FunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.CacheBehaviors.*.LambdaFunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.CacheBehaviors.*.LambdaFunctionAssociations.*.LambdaFunctionARN": _EDGE_FUNCTION,
+        "DistributionConfig.Comment": Prop(initial_value="", evidence=TEMPLATE_REFERENCE),
         "DistributionConfig.ContinuousDeploymentPolicyId": Prop(
             refuse="a continuous deployment policy links it to another distribution"
         ),
         "DistributionConfig.CustomErrorResponses": Prop(kind=KeyedList(("ErrorCode",)), evidence=TERRAFORM),
         "DistributionConfig.CustomOrigin": _LEGACY_ORIGIN,
+        "DistributionConfig.DefaultCacheBehavior.AllowedMethods": Prop(
+            initial_value=["GET", "HEAD"], evidence=RECORDED
+        ),
+        "DistributionConfig.DefaultCacheBehavior.CachedMethods": Prop(
+            initial_value=["GET", "HEAD"], evidence=RECORDED
+        ),
+        "DistributionConfig.DefaultCacheBehavior.Compress": Prop(
+            initial_value=False, evidence=TEMPLATE_REFERENCE
+        ),
         "DistributionConfig.DefaultCacheBehavior.FunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.DefaultCacheBehavior.LambdaFunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.DefaultCacheBehavior.LambdaFunctionAssociations.*.LambdaFunctionARN": (
             _EDGE_FUNCTION
         ),
+        "DistributionConfig.DefaultCacheBehavior.OriginRequestPolicyId": Prop(
+            never_defaulted=True, evidence=RECORDED
+        ),
+        "DistributionConfig.DefaultCacheBehavior.ResponseHeadersPolicyId": Prop(
+            never_defaulted=True, evidence=RECORDED
+        ),
+        "DistributionConfig.DefaultRootObject": Prop(initial_value="", evidence=RECORDED),
         "DistributionConfig.Enabled": Prop(
             warn=RevertWarning("viewers are no longer served", becomes(False))
         ),
-        "DistributionConfig.Logging.Bucket": _LOG_SETTING,
+        "DistributionConfig.HttpVersion": Prop(
+            initial_value="http1.1",
+            earlier_defaults=("http2",),
+            evidence=f"{TEMPLATE_REFERENCE}; http2 in the DistributionConfig reference",
+        ),
+        "DistributionConfig.Logging.Bucket": replace(_LOG_SETTING, never_defaulted=True, evidence=RECORDED),
         "DistributionConfig.Logging.Prefix": _LOG_SETTING,
         "DistributionConfig.OriginGroups.Items": Prop(kind=KeyedList(("Id",)), evidence=TERRAFORM),
         "DistributionConfig.OriginGroups.Items.*.Members.Items": Prop(
@@ -188,7 +225,22 @@ DISTRIBUTION = ResourceType(
             evidence="CloudFront Developer Guide: the first member of a group is its primary origin",
         ),
         "DistributionConfig.Origins": Prop(kind=KeyedList(("Id",)), evidence=TERRAFORM),
+        "DistributionConfig.Origins.*.ConnectionAttempts": Prop(initial_value=3, evidence="Origin reference"),
+        "DistributionConfig.Origins.*.ConnectionTimeout": Prop(initial_value=10, evidence="Origin reference"),
+        "DistributionConfig.Origins.*.CustomOriginConfig.OriginKeepaliveTimeout": Prop(
+            initial_value=5, evidence="CustomOriginConfig reference"
+        ),
+        "DistributionConfig.Origins.*.CustomOriginConfig.OriginReadTimeout": Prop(
+            initial_value=30, evidence="CustomOriginConfig reference"
+        ),
         "DistributionConfig.Origins.*.OriginCustomHeaders": TERRAFORM_SET,
+        "DistributionConfig.Origins.*.OriginPath": Prop(initial_value="", evidence=RECORDED),
+        "DistributionConfig.PriceClass": Prop(
+            initial_value=_get_initial_price_class, default="PriceClass_All", evidence=TEMPLATE_REFERENCE
+        ),
+        "DistributionConfig.Restrictions": Prop(
+            initial_value={"GeoRestriction": {"RestrictionType": "none", "Locations": []}}, evidence=RECORDED
+        ),
         "DistributionConfig.S3Origin": _LEGACY_ORIGIN,
         "DistributionConfig.Staging": Prop(refuse="the staging flag can only be set at creation"),
         "DistributionConfig.WebACLId": Prop(

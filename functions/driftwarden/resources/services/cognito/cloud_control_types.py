@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from datetime import timedelta
 from typing import Any
 
-from driftwarden.core.model import UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.services.cognito.dependencies import CLIENT_DEPENDENCIES, resolve_validity_units
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.sources import BUG_REPORT, LIVE_REVERT, RECORDED
+from driftwarden.resources.spec.sources import BUG_REPORT, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
@@ -28,9 +30,32 @@ USER_POOL_USER = ResourceType(
     },
 )
 
+
+def _build_initial_validity(
+    token: str, validity: timedelta, default_unit: str
+) -> Callable[[Properties], Any]:
+    """Build a function that returns a token's default validity in the client's unit, such as 60 minutes."""
+
+    def get_validity(client: Properties) -> Any:
+        if "TokenValidityUnits" not in client and f"{token}Validity" not in client:
+            return ABSENT
+        unit = get_value(client, ("TokenValidityUnits", token))
+        if unit not in ("seconds", "minutes", "hours", "days"):
+            unit = default_unit
+        return validity // timedelta(**{unit: 1}) or ABSENT
+
+    return get_validity
+
+
 USER_POOL_CLIENT = ResourceType(
     name="AWS::Cognito::UserPoolClient",
     properties={
+        "AccessTokenValidity": Prop(
+            initial_value=_build_initial_validity("AccessToken", timedelta(hours=1), "hours"),
+            inherited_from=("TokenValidityUnits",),
+            evidence=TEMPLATE_REFERENCE,
+        ),
+        "AllowedOAuthFlowsUserPoolClient": Prop(initial_value=False, evidence=TEMPLATE_REFERENCE),
         "AuthSessionValidity": Prop(initial_value=3, evidence=RECORDED),
         "EnableTokenRevocation": Prop(
             initial_value=True,
@@ -38,6 +63,22 @@ USER_POOL_CLIENT = ResourceType(
             evidence='Cognito Developer Guide, "Revoking tokens": on for new clients, but not older ones',
         ),
         "ExplicitAuthFlows": Prop(never_defaulted=True, evidence=RECORDED),
+        "IdTokenValidity": Prop(
+            initial_value=_build_initial_validity("IdToken", timedelta(hours=1), "hours"),
+            inherited_from=("TokenValidityUnits",),
+            evidence=TEMPLATE_REFERENCE,
+        ),
+        "PreventUserExistenceErrors": Prop(initial_value="LEGACY", evidence=TEMPLATE_REFERENCE),
+        "RefreshTokenRotation": Prop(
+            initial_value={"Feature": "DISABLED", "RetryGracePeriodSeconds": 0},
+            evidence="terraform-provider-aws pull request 47374: omitted, or this once it is turned off",
+        ),
+        "RefreshTokenValidity": Prop(
+            initial_value=_build_initial_validity("RefreshToken", timedelta(days=30), "days"),
+            inherited_from=("TokenValidityUnits",),
+            evidence=TEMPLATE_REFERENCE,
+        ),
+        "SupportedIdentityProviders": Prop(never_defaulted=True, evidence=RECORDED),
         "TokenValidityUnits": Prop(
             controlled_by=resolve_validity_units,
             survives_deploy=True,

@@ -29,7 +29,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, refers_to
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.sources import LIVE_DEFAULT, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField
@@ -106,18 +106,21 @@ USER_POOL = ParentType(
             empty={}, initial_value={"RecoveryMechanisms": _RECOVERY}, write=UPDATE_POOL, evidence=RECORDED
         ),
         "AdminCreateUserConfig": Prop(empty={}, write=UPDATE_POOL),
+        "AdminCreateUserConfig.AllowAdminCreateUserOnly": Prop(initial_value=False, evidence=RECORDED),
         "AdminCreateUserConfig.UnusedAccountValidityDays": Prop(
             unreadable_reason="Cognito returns the password policy's validity period instead",
             evidence="AdminCreateUserConfigType reference: no longer in use",
         ),
         "AliasAttributes": Prop(empty=[]),
-        "AutoVerifiedAttributes": Prop(empty=[], write=UPDATE_POOL),
+        "AutoVerifiedAttributes": Prop(empty=[], write=UPDATE_POOL, never_defaulted=True, evidence=RECORDED),
         "DeletionProtection": Prop(
             empty="INACTIVE",
             write=UPDATE_POOL,
             warn=RevertWarning("deletion protection is disabled", becomes("INACTIVE")),
         ),
         "DeviceConfiguration": Prop(empty={}, write=UPDATE_POOL),
+        "DeviceConfiguration.ChallengeRequiredOnNewDevice": Prop(initial_value=False, evidence=RECORDED),
+        "DeviceConfiguration.DeviceOnlyRememberedOnUserPrompt": Prop(initial_value=False, evidence=RECORDED),
         "EmailAuthenticationMessage": Prop(
             response_path="mfa.EmailMfaConfiguration.Message", empty="", write=MFA_WRITES
         ),
@@ -127,6 +130,8 @@ USER_POOL = ParentType(
         "EmailConfiguration": Prop(
             empty={}, write=UPDATE_POOL, warn="the sender of messages to users changes"
         ),
+        "EmailConfiguration.EmailSendingAccount": Prop(initial_value="COGNITO_DEFAULT", evidence=RECORDED),
+        "EmailConfiguration.ReplyToEmailAddress": Prop(never_defaulted=True, evidence=RECORDED),
         "EmailVerificationMessage": Prop(empty="", write=UPDATE_POOL),
         "EmailVerificationSubject": Prop(empty="", write=UPDATE_POOL),
         "EnabledMfas": Prop(_list_enabled_factors, response_path="mfa", write=MFA_WRITES),
@@ -156,6 +161,7 @@ USER_POOL = ParentType(
         ),
         "Policies": Prop(empty={}, write=UPDATE_POOL, warn="password and sign-in requirements change"),
         "Policies.PasswordPolicy": Prop(initial_value=INITIAL_PASSWORD_POLICY, evidence=RECORDED),
+        "Policies.SignInPolicy.AllowedFirstAuthFactors": Prop(initial_value=["PASSWORD"], evidence=RECORDED),
         "Schema": Prop(
             non_empty(),
             response_path="SchemaAttributes",
@@ -171,6 +177,7 @@ USER_POOL = ParentType(
         "SmsVerificationMessage": Prop(empty="", write=UPDATE_POOL),
         "UserAttributeUpdateSettings": Prop(empty={}, write=UPDATE_POOL),
         "UserPoolAddOns": Prop(empty={}, write=UPDATE_POOL),
+        "UserPoolAddOns.AdvancedSecurityMode": Prop(initial_value="OFF", evidence=RECORDED),
         "UserPoolName": Prop(response_path="Name", write=UPDATE_POOL, request_path="PoolName"),
         "UserPoolTags": Prop(tag_map, empty={}, write=_TAGS),
         "UserPoolTier": Prop(
@@ -182,6 +189,9 @@ USER_POOL = ParentType(
         "UsernameAttributes": Prop(empty=[]),
         "UsernameConfiguration": Prop(empty={}),
         "VerificationMessageTemplate": Prop(empty={}, write=UPDATE_POOL),
+        "VerificationMessageTemplate.DefaultEmailOption": Prop(
+            initial_value="CONFIRM_WITH_CODE", evidence=LIVE_DEFAULT
+        ),
         "WebAuthnFactorConfiguration": Prop(
             response_path="mfa.WebAuthnConfiguration.FactorConfiguration", write=MFA_WRITES
         ),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from driftwarden.resources.services.dynamodb import changes, replicas, settings
@@ -23,7 +24,7 @@ from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import BUG_REPORT, NOT_IN_RESPONSE, TERRAFORM
+from driftwarden.resources.spec.sources import BUG_REPORT, NOT_IN_RESPONSE, RECORDED, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField
@@ -129,13 +130,17 @@ GLOBAL_TABLE = ParentType(
             ),
             evidence=TERRAFORM,
         ),
+        "Replicas.*.ContributorInsightsSpecification.Enabled": Prop(initial_value=False, evidence=RECORDED),
         "Replicas.*.ContributorInsightsSpecification.Mode": _IF_DECLARED,
-        "Replicas.*.DeletionProtectionEnabled": _IF_DECLARED,
+        "Replicas.*.DeletionProtectionEnabled": replace(_IF_DECLARED, initial_value=False, evidence=RECORDED),
         "Replicas.*.DisassociationProtectionEnabled": _IF_DECLARED,
         "Replicas.*.GlobalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
         "Replicas.*.GlobalTableSettingsReplicationMode": _IF_DECLARED,
         "Replicas.*.KMSMasterKeyId": API_ONLY_FIELD,
         "Replicas.*.KinesisStreamSpecification": Prop(dependent_actions=("kinesis:PutRecords",)),
+        "Replicas.*.PointInTimeRecoverySpecification.PointInTimeRecoveryEnabled": Prop(
+            initial_value=False, evidence=RECORDED
+        ),
         "Replicas.*.ReadOnDemandThroughputSettings": _IF_DECLARED,
         "Replicas.*.ReadProvisionedThroughputSettings.ReadCapacityUnits": _IF_DECLARED,
         "Replicas.*.ReplicaStreamSpecification": _IF_DECLARED,
@@ -150,6 +155,9 @@ GLOBAL_TABLE = ParentType(
         "TimeToLiveSpecification": Prop(
             write=changes.TTL,
             warn=changes.TTL_WARNING,
+            initial_value={"Enabled": False},
+            inherited_from=("GlobalTableSourceArn",),
+            evidence=RECORDED,
         ),
         "TimeToLiveSpecification.AttributeName": changes.TTL_ATTRIBUTE,
         "VectorIndexes": _IF_DECLARED,

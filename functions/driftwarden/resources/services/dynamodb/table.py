@@ -32,7 +32,13 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import collect_identifiers, list_or_empty, mapping_or_empty
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.sources import (
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+    TERRAFORM,
+    UNDOCUMENTED,
+)
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, removes_keyed_elements
 from driftwarden.resources.spec.watched import WatchedField
@@ -233,6 +239,7 @@ TABLE = ParentType(
         "ContributorInsightsSpecification": Prop(
             settings.convert_contributor_insights, response_path="insights", write=_CONTRIBUTOR_INSIGHTS
         ),
+        "ContributorInsightsSpecification.Enabled": Prop(initial_value=False, evidence=RECORDED),
         "DeletionProtectionEnabled": changes.DELETION_PROTECTION,
         "GlobalSecondaryIndexes": Prop(
             read=_read_global_indexes,
@@ -277,6 +284,8 @@ TABLE = ParentType(
             serialize=capacity.serialize_limits,
             unset={},
         ),
+        "OnDemandThroughput.MaxReadRequestUnits": Prop(default=-1, evidence="OnDemandThroughput reference"),
+        "OnDemandThroughput.MaxWriteRequestUnits": Prop(default=-1, evidence="OnDemandThroughput reference"),
         "PointInTimeRecoverySpecification": Prop(
             settings.convert_recovery,
             response_path="recovery",
@@ -289,10 +298,14 @@ TABLE = ParentType(
                 "point-in-time recovery is disabled",
                 becomes(False, ABSENT),
                 loses_data=True,
-            )
+            ),
+            initial_value=False,
+            evidence=RECORDED,
         ),
         "PointInTimeRecoverySpecification.RecoveryPeriodInDays": Prop(
-            warn=RevertWarning("older restore points are lost", decreases, loses_data=True)
+            warn=RevertWarning("older restore points are lost", decreases, loses_data=True),
+            initial_value=35,
+            evidence=TEMPLATE_REFERENCE,
         ),
         "ProvisionedThroughput": Prop(_provisioned, write=(_BILLING_MODE, _PROVISION)),
         "ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop("table", "Read"),
@@ -316,6 +329,7 @@ TABLE = ParentType(
             unset={},
             warn="readers and writers need access to a different key",
         ),
+        "SSESpecification.SSEEnabled": Prop(initial_value=False, evidence=RECORDED),
         "StreamSpecification": Prop(
             read=_read_stream,
             never_defaulted=True,
@@ -326,7 +340,11 @@ TABLE = ParentType(
         "StreamSpecification.ResourcePolicy": Prop(refuse="a stream's policy must be restored by hand"),
         "StreamSpecification.Tags": Prop(refuse="a stream's tags must be restored by hand"),
         "TableClass": Prop(
-            response_path="TableClassSummary.TableClass", write=changes.SETTINGS, unset="STANDARD"
+            response_path="TableClassSummary.TableClass",
+            write=changes.SETTINGS,
+            unset="STANDARD",
+            initial_value="STANDARD",
+            evidence='DynamoDB Developer Guide, "Table classes"',
         ),
         "TableName": Prop(),
         "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),

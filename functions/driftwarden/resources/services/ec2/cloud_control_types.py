@@ -11,7 +11,7 @@ from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.supplement import build_object_reader
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
@@ -104,9 +104,16 @@ VOLUME = ResourceType(
     restore="ec2:CreateVolume, if a snapshot exists",
     derived_from={"Iops": ("Size", "VolumeType"), "Throughput": ("VolumeType",)},
     properties={
+        "AutoEnableIO": Prop(initial_value=False, evidence=RECORDED),
         "Iops": Prop(default=_build_gp3_default(3000), evidence="CreateVolumeRequest reference"),
         "Throughput": Prop(
             default=_build_gp3_default(125), evidence="Amazon EBS User Guide, General Purpose SSD volumes"
+        ),
+        "VolumeType": Prop(
+            initial_value="gp2",
+            earlier_defaults=("standard",),
+            inherited_from=("SourceVolumeId",),
+            evidence="CreateVolume reference; earlier versions say standard",
         ),
     },
     dependencies=(only_with("VolumeType", "gp3", paths=("Throughput",), evidence="ModifyVolume reference"),),
@@ -141,7 +148,8 @@ VPC_ENDPOINT = ResourceType(
         "PolicyDocument": Prop(
             initial_value=_get_default_endpoint_policy,
             evidence="Gateway endpoints, default endpoint policy",
-        )
+        ),
+        "PrivateDnsEnabled": Prop(initial_value=False, evidence=TEMPLATE_REFERENCE),
     },
 )
 
@@ -166,7 +174,11 @@ TRANSIT_GATEWAY = ResourceType(
     properties={
         "AutoAcceptSharedAttachments": Prop(
             initial_value="disable", evidence="TransitGatewayRequestOptions reference"
-        )
+        ),
+        "DefaultRouteTableAssociation": Prop(initial_value="enable", evidence=TEMPLATE_REFERENCE),
+        "DefaultRouteTablePropagation": Prop(initial_value="enable", evidence=TEMPLATE_REFERENCE),
+        "DnsSupport": Prop(initial_value="enable", evidence=TEMPLATE_REFERENCE),
+        "VpnEcmpSupport": Prop(initial_value="enable", evidence=TEMPLATE_REFERENCE),
     },
 )
 

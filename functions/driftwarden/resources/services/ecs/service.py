@@ -7,6 +7,7 @@ settings only after an operator has redeployed it.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
@@ -26,12 +27,26 @@ from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, collect_identifiers
-from driftwarden.resources.spec.sources import BUG_REPORT, LIVE_REVERT, SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.sources import (
+    BUG_REPORT,
+    LIVE_REVERT,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+    TERRAFORM,
+)
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 from driftwarden.resources.spec.versions import is_later_version
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 from driftwarden.resources.spec.writes import Write
+
+
+def _get_replica_default(percent: int, service: Properties) -> Any:
+    """Return a deployment limit's default, unless the service is a daemon, which has others."""
+    if service.get("SchedulingStrategy") == "DAEMON":
+        return ABSENT
+    return percent
 
 
 def _get_cluster(context: ResourceRead) -> str:
@@ -275,12 +290,24 @@ SERVICE = ResourceType(
         "DeploymentConfiguration.CanaryConfiguration.CanaryBakeTimeInMinutes": Prop(
             default=10, evidence=SCHEMA_DESCRIPTION
         ),
+        "DeploymentConfiguration.DeploymentCircuitBreaker.Enable": Prop(
+            initial_value=False, evidence=RECORDED
+        ),
+        "DeploymentConfiguration.DeploymentCircuitBreaker.Rollback": Prop(
+            initial_value=False, evidence=RECORDED
+        ),
         "DeploymentConfiguration.LifecycleHooks": TERRAFORM_SET,
         "DeploymentConfiguration.LifecycleHooks.*.LifecycleStages": Prop(
             kind=ComparisonKind.SET, evidence="DeploymentLifecycleHook reference: runs at every listed stage"
         ),
         "DeploymentConfiguration.LinearConfiguration.StepBakeTimeInMinutes": Prop(
             default=6, evidence=SCHEMA_DESCRIPTION
+        ),
+        "DeploymentConfiguration.MaximumPercent": Prop(
+            initial_value=partial(_get_replica_default, 200), evidence=TEMPLATE_REFERENCE
+        ),
+        "DeploymentConfiguration.MinimumHealthyPercent": Prop(
+            initial_value=partial(_get_replica_default, 100), evidence=TEMPLATE_REFERENCE
         ),
         "DeploymentConfiguration.Strategy": Prop(default="ROLLING", evidence=_ROLLING_EVIDENCE),
         "DeploymentController": Prop(
@@ -296,7 +323,9 @@ SERVICE = ResourceType(
         ),
         "EnableECSManagedTags": Prop(write=_SERVICE, unset=False),
         "EnableExecuteCommand": Prop(write=_SERVICE, default=False),
-        "HealthCheckGracePeriodSeconds": Prop(write=_SERVICE, unset=0),
+        "HealthCheckGracePeriodSeconds": Prop(
+            write=_SERVICE, unset=0, initial_value=0, evidence=TEMPLATE_REFERENCE
+        ),
         "LaunchType": Prop(),
         "LoadBalancers": Prop(
             capitalize_keys(),
@@ -310,7 +339,7 @@ SERVICE = ResourceType(
         "LoadBalancers.*.TargetGroupArn": _TARGET_GROUP_OF_PAIR,
         "NetworkConfiguration": Prop(capitalize_keys(), write=_SERVICE, warn=_REDEPLOY_WARNING),
         "NetworkConfiguration.AwsvpcConfiguration.AssignPublicIp": Prop(
-            default="DISABLED", evidence="AwsVpcConfiguration reference"
+            default="DISABLED", initial_value="DISABLED", evidence="AwsVpcConfiguration reference"
         ),
         "PlacementConstraints": Prop(
             capitalize_keys(), empty=[], write=_SERVICE, kind=ComparisonKind.SET, evidence=TERRAFORM
@@ -334,7 +363,9 @@ SERVICE = ResourceType(
             controlled_by=accept_if(_is_latest_platform),
             survives_deploy=True,
         ),
-        "PropagateTags": Prop(write=_SERVICE, unset="NONE"),
+        "PropagateTags": Prop(
+            write=_SERVICE, unset="NONE", initial_value="NONE", evidence=TEMPLATE_REFERENCE
+        ),
         "Role": Prop(response_path="roleArn", kind=ComparisonKind.RESOURCE, evidence=SCHEMA_DESCRIPTION),
         "SchedulingStrategy": Prop(),
         "ServiceName": Prop(),

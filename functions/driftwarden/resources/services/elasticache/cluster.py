@@ -13,7 +13,7 @@ from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
-from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.prop import Prop, build_default_group
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
@@ -22,6 +22,7 @@ from driftwarden.resources.spec.sources import (
     LIVE_REVERT,
     RECORDED,
     SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
 )
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
@@ -149,7 +150,12 @@ CACHE_CLUSTER = ResourceType(
         ),
         "CacheNodeType": Prop(),
         "CacheParameterGroupName": Prop(
-            response_path="CacheParameterGroup.CacheParameterGroupName", write=_MODIFY
+            response_path="CacheParameterGroup.CacheParameterGroupName",
+            write=_MODIFY,
+            initial_value=build_default_group("CacheParameterGroupName"),
+            never_defaulted=True,
+            inherited_from=("SnapshotName",),
+            evidence=TEMPLATE_REFERENCE,
         ),
         "CacheSubnetGroupName": Prop(),
         "ClusterName": Prop(response_path="CacheClusterId"),

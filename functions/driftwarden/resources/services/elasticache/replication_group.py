@@ -22,6 +22,7 @@ from driftwarden.resources.spec.sources import (
     LIVE_REVERT,
     RECORDED,
     SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
 )
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -141,6 +142,11 @@ REPLICATION_GROUP = ResourceType(
         ),
         "ReplicasPerNodeGroup": Prop(
             autoscaled_by=scaled_by("elasticache:replication-group:Replicas", _is_group)
+        ),
+        "SnapshotRetentionLimit": Prop(
+            initial_value=0,
+            inherited_from=("GlobalReplicationGroupId", "PrimaryClusterId", "SnapshotName"),
+            evidence=TEMPLATE_REFERENCE,
         ),
     },
     update_handler=UpdateHandler(reset_values={"AutoMinorVersionUpgrade": True}, evidence=LIVE_REVERT),

@@ -23,7 +23,7 @@ from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
-from driftwarden.resources.spec.sources import BUG_REPORT, TERRAFORM
+from driftwarden.resources.spec.sources import BUG_REPORT, LIVE_DEFAULT, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields, find_objects
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
@@ -96,17 +96,29 @@ LISTENER = ParentType(
             response_path="attributes",
             kind=ComparisonKind.ATTRIBUTES,
             write=_ATTRIBUTES,
-            evidence=BUG_REPORT,
+            initial_value=[
+                {"Key": "routing.http.response.server.enabled", "Value": "true"},
+                {"Key": "tcp.idle_timeout.seconds", "Value": "350"},
+            ],
+            evidence=f"{BUG_REPORT}; {LIVE_DEFAULT}",
         ),
         "LoadBalancerArn": Prop(),
         "MutualAuthentication": Prop(empty={}, write=MODIFY_LISTENER),
+        "MutualAuthentication.Mode": Prop(
+            initial_value="off", evidence="MutualAuthenticationAttributes reference"
+        ),
         "Port": Prop(write=MODIFY_LISTENER, refuse=RevertWarning("a listener requires Port", becomes_empty)),
         "Protocol": Prop(
             write=MODIFY_LISTENER,
             warn=RevertWarning("the certificate and the security policy are dropped", becomes("HTTP", "TCP")),
             refuse=RevertWarning("a listener requires Protocol", becomes_empty),
         ),
-        "SslPolicy": Prop(write=MODIFY_LISTENER),
+        "SslPolicy": Prop(
+            write=MODIFY_LISTENER,
+            initial_value="ELBSecurityPolicy-2016-08",
+            earlier_defaults=("ELBSecurityPolicy-2015-05",),
+            evidence=LIVE_DEFAULT,
+        ),
         "Tags": Prop(tag_list, response_path="tags", write=common.TAGS),
     },
     dependencies=(

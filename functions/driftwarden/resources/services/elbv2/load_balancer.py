@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.services.elbv2 import common
 from driftwarden.resources.services.elbv2.children import LOAD_BALANCER_CHILDREN
 from driftwarden.resources.spec.attached_values import build_web_acl_call, build_web_acl_field
@@ -24,6 +24,32 @@ from driftwarden.resources.spec.writes import Write, as_is
 
 _STATIC_ADDRESS_FIELDS: Final = ("AllocationId", "PrivateIPv4Address", "IPv6Address")
 _NOT_FOUND: Final = ("LoadBalancerNotFound",)
+
+
+_INITIAL_ATTRIBUTES: Final = {
+    "access_logs.s3.enabled": "false",
+    "client_keep_alive.seconds": "3600",
+    "connection_logs.s3.enabled": "false",
+    "deletion_protection.enabled": "false",
+    "health_check_logs.s3.enabled": "false",
+    "idle_timeout.timeout_seconds": "60",
+    "routing.http.desync_mitigation_mode": "defensive",
+    "routing.http.drop_invalid_header_fields.enabled": "false",
+    "routing.http.preserve_host_header.enabled": "false",
+    "routing.http.x_amzn_tls_version_and_cipher_suite.enabled": "false",
+    "routing.http.xff_client_port.enabled": "false",
+    "routing.http.xff_header_processing.mode": "append",
+    "routing.http2.enabled": "true",
+    "waf.fail_open.enabled": "false",
+    "zonal_shift.config.enabled": "false",
+}
+
+
+def _list_initial_attributes(balancer: Properties) -> list[dict[str, str]]:
+    attributes = dict(_INITIAL_ATTRIBUTES)
+    if balancer.get("Type") in ("gateway", "network"):
+        attributes["load_balancing.cross_zone.enabled"] = "false"
+    return [{"Key": key, "Value": value} for key, value in attributes.items()]
 
 
 def _disables_deletion_protection(desired: Any, live: Any) -> bool:
@@ -120,7 +146,7 @@ LOAD_BALANCER = ParentType(
     properties={
         "EnablePrefixForIpv6SourceNat": Prop(write=_SUBNETS, unset="off"),
         "EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic": Prop(write=_GROUPS, unset="on"),
-        "IpAddressType": Prop(write=_IP_ADDRESS_TYPE, unset="ipv4"),
+        "IpAddressType": Prop(write=_IP_ADDRESS_TYPE, unset="ipv4", initial_value="ipv4", evidence=RECORDED),
         "Ipv4IpamPoolId": Prop(
             response_path="IpamPools.Ipv4IpamPoolId",
             write=_IP_POOLS,
@@ -133,15 +159,8 @@ LOAD_BALANCER = ParentType(
             kind=ComparisonKind.ATTRIBUTES,
             write=_ATTRIBUTES,
             warn=RevertWarning("deletion protection is disabled", _disables_deletion_protection),
-            evidence=RECORDED,
-            initial_value=[
-                {"Key": "access_logs.s3.enabled", "Value": "false"},
-                {"Key": "deletion_protection.enabled", "Value": "false"},
-                {"Key": "idle_timeout.timeout_seconds", "Value": "60"},
-                {"Key": "routing.http.desync_mitigation_mode", "Value": "defensive"},
-                {"Key": "routing.http.xff_header_processing.mode", "Value": "append"},
-                {"Key": "waf.fail_open.enabled", "Value": "false"},
-            ],
+            initial_value=_list_initial_attributes,
+            evidence=f"{RECORDED}; LoadBalancerAttribute reference",
         ),
         "MinimumLoadBalancerCapacity": Prop(
             _omit_zero_capacity,

@@ -29,6 +29,7 @@ from driftwarden.resources.spec.sources import (
     CDKD_READER,
     LIVE_REVERT,
     RECORDED,
+    TEMPLATE_REFERENCE,
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
@@ -210,4 +211,11 @@ CONNECTION = ResourceType(
         *(f"AuthParameters.{kind}Parameters" for kind in ("ApiKeyAuth", "BasicAuth", "OAuth")),
         evidence="registry schema: `oneOf`",
     ),
+)
+
+ARCHIVE = ResourceType(
+    name="AWS::Events::Archive",
+    properties={
+        "RetentionDays": Prop(initial_value=0, evidence=TEMPLATE_REFERENCE),
+    },
 )

@@ -20,7 +20,14 @@ from driftwarden.resources.spec.converters import (
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.sources import (
+    LIVE_DEFAULT,
+    LIVE_REVERT,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+)
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 from driftwarden.resources.spec.watched import WatchedField
@@ -42,6 +49,13 @@ WORKFLOW = ResourceType(
     },
     writes=(CLOUD_CONTROL_WRITE,),
 )
+
+
+def _get_initial_timeout(job: Properties) -> Any:
+    """Return UNKNOWN if Glue can have chosen the timeout, which depends on the job's first version."""
+    if job.get("Timeout", 0) in (0, 480, 2880) or get_path(job, "Command.Name") == "gluestreaming":
+        return UNKNOWN
+    return ABSENT
 
 
 def _convert_encryption(configuration: Mapping[str, Any]) -> dict[str, Any]:
@@ -98,6 +112,7 @@ JOB = ResourceType(
         "Description": Prop(empty=""),
         "ExecutionClass": Prop(empty="", initial_value="STANDARD", evidence=RECORDED),
         "ExecutionProperty": Prop(read=_build_defaulted_reader("ExecutionProperty.MaxConcurrentRuns", 1)),
+        "ExecutionProperty.MaxConcurrentRuns": Prop(initial_value=1, evidence=TEMPLATE_REFERENCE),
         "GlueVersion": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
         "JobMode": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
         "JobRunQueuingEnabled": Prop(empty=False),
@@ -110,12 +125,15 @@ JOB = ResourceType(
         "NotificationProperty": Prop(
             read=_build_defaulted_reader("NotificationProperty.NotifyDelayAfter", 0)
         ),
+        "NotificationProperty.NotifyDelayAfter": Prop(never_defaulted=True, evidence=RECORDED),
         "NumberOfWorkers": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
         "Role": Prop(empty=""),
         "SecurityConfiguration": Prop(empty=""),
         "SourceControlDetails": Prop(empty={}),
         "Tags": Prop(tag_list, response_path="tags", empty=[]),
-        "Timeout": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
+        "Timeout": Prop(
+            empty=0, initial_value=_get_initial_timeout, evidence=f"{RECORDED}; CreateJob reference"
+        ),
         "WorkerType": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
     },
     writes=(CLOUD_CONTROL_WRITE,),
@@ -150,8 +168,10 @@ CRAWLER = ResourceType(
         "LineageConfiguration": Prop(empty={}),
         "Name": Prop(read=get_name),
         "RecrawlPolicy": Prop(empty={}),
+        "RecrawlPolicy.RecrawlBehavior": Prop(initial_value="CRAWL_EVERYTHING", evidence=LIVE_DEFAULT),
         "Role": Prop(empty=""),
         "Schedule": Prop(pick("ScheduleExpression"), empty={}),
+        "Schedule.ScheduleExpression": Prop(never_defaulted=True, evidence=RECORDED),
         "SchemaChangePolicy": Prop(empty={}),
         "TablePrefix": Prop(empty=""),
         "Tags": Prop(tag_list, response_path="tags", empty=[]),

@@ -12,7 +12,7 @@ from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, refers_to
-from driftwarden.resources.spec.sources import LIVE_REVERT, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
@@ -89,6 +89,7 @@ def _resolve_scaled_to_zero(value: ControlledValue) -> Any:
 ALIAS = ResourceType(
     name="AWS::Lambda::Alias",
     properties={
+        "Description": Prop(never_defaulted=True, evidence=RECORDED),
         "FunctionVersion": Prop(
             controlled_by=accept_if(_is_released_version), evidence="CodeDeploy AppSpec reference"
         ),
@@ -96,7 +97,9 @@ ALIAS = ResourceType(
             controlled_by=_resolve_scaled_to_zero, evidence="PutProvisionedConcurrencyConfig reference"
         ),
         "ProvisionedConcurrencyConfig.ProvisionedConcurrentExecutions": Prop(
-            autoscaled_by=_find_scaling_ranges
+            autoscaled_by=_find_scaling_ranges,
+            never_defaulted=True,
+            evidence="PutProvisionedConcurrencyConfig reference",
         ),
         "RoutingConfig": Prop(
             never_defaulted=True, controlled_by=_resolve_canary_weight, evidence=SCHEMA_DESCRIPTION

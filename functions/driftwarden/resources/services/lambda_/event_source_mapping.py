@@ -16,7 +16,14 @@ from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call, ErrorField
 from driftwarden.resources.spec.sorting import sort_by
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.sources import (
+    LIVE_DEFAULT,
+    LIVE_REVERT,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+    TERRAFORM,
+)
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -31,6 +38,7 @@ _KAFKA_BLOCKS: Final = (
     "SelfManagedKafkaEventSourceConfig",
     "AmazonManagedKafkaEventSourceConfig",
 )
+_INITIAL_BATCH_SIZES: Final = {"dynamodb": 100, "kafka": 100, "kinesis": 100, "mq": 100, "sqs": 10}
 _ENABLED_STATES: Final = frozenset({"Enabled", "Enabling", "Updating"})
 
 
@@ -41,11 +49,7 @@ def _get_source_kind(context: ResourceRead) -> str:
     if context.get("main.DocumentDBEventSourceConfig") is not ABSENT:
         return "documentdb"
 
-    segments = str(context.get("main.EventSourceArn", "")).split(":")
-    if len(segments) <= _SERVICE_IN_ARN:
-        return ""
-
-    service = segments[_SERVICE_IN_ARN]
+    service = _get_source_service(context.get("main"))
     if service == "rds":
         return "documentdb"
     return service
@@ -66,7 +70,7 @@ def _read_function_name(context: ResourceRead) -> Any:
     """Return the function's name if the template uses the name, otherwise its ARN."""
     arn = context.get("main.FunctionArn")
     name = context.get("props.FunctionName")
-    if arn is not ABSENT and name == arn.rsplit(":", 1)[-1]:
+    if arn is not ABSENT and name == arn.partition(":function:")[2]:
         return name
     return arn
 
@@ -102,6 +106,25 @@ def _serialize_destination(config: Any) -> Any:
     return {**config, "OnFailure": {"Destination": "", **config.get("OnFailure", {})}}
 
 
+def _get_source_service(mapping: Properties) -> str:
+    """Return the service in the source's ARN, such as "sqs", or "" if there is no ARN."""
+    segments = str(mapping.get("EventSourceArn")).split(":")
+    if len(segments) <= _SERVICE_IN_ARN:
+        return ""
+    return segments[_SERVICE_IN_ARN]
+
+
+def _get_initial_batch_size(mapping: Properties) -> Any:
+    return _INITIAL_BATCH_SIZES.get(_get_source_service(mapping), ABSENT)
+
+
+def _get_initial_batching_window(mapping: Properties) -> Any:
+    """The other sources wait 500 ms, which the property cannot express."""
+    if _get_source_service(mapping) in ("dynamodb", "kinesis", "sqs"):
+        return 0
+    return ABSENT
+
+
 def _needs_batching_window(mapping: Properties) -> bool:
     is_large = get_number(mapping, "BatchSize", 0) > _MAX_UNBATCHED_MESSAGES
     has_window = get_number(mapping, "MaximumBatchingWindowInSeconds", 0) > 0
@@ -116,7 +139,7 @@ _TAGS = TagWrite(
 EVENT_SOURCE_MAPPING = ResourceType(
     name="AWS::Lambda::EventSourceMapping",
     attributes={"EventSourceMappingArn": build_arn_template("lambda", "event-source-mapping:{id}")},
-    evidence="UpdateEventSourceMapping reference; the batch size varies",
+    evidence="UpdateEventSourceMapping reference",
     not_found_codes=("ResourceNotFoundException",),
     calls=(
         Call("GetEventSourceMapping", {"UUID": "{id}"}, status_path="State"),
@@ -129,8 +152,14 @@ EVENT_SOURCE_MAPPING = ResourceType(
     properties={
         "AmazonManagedKafkaEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "AmazonManagedKafkaEventSourceConfig.ConsumerGroupId": Prop(refuse=_GROUP_IS_FIXED),
-        "BatchSize": Prop(write=_EVENT_SOURCE_MAPPING),
-        "BisectBatchOnFunctionError": Prop(write=_EVENT_SOURCE_MAPPING, unset=False),
+        "BatchSize": Prop(
+            write=_EVENT_SOURCE_MAPPING,
+            initial_value=_get_initial_batch_size,
+            evidence="CreateEventSourceMapping reference",
+        ),
+        "BisectBatchOnFunctionError": Prop(
+            write=_EVENT_SOURCE_MAPPING, unset=False, initial_value=False, evidence=TEMPLATE_REFERENCE
+        ),
         "DestinationConfig": Prop(
             write=_EVENT_SOURCE_MAPPING,
             serialize=_serialize_destination,
@@ -169,6 +198,8 @@ EVENT_SOURCE_MAPPING = ResourceType(
             write=_EVENT_SOURCE_MAPPING,
             serialize=as_is,
             unset=[],
+            never_defaulted=True,
+            evidence=RECORDED,
         ),
         "KmsKeyArn": Prop(
             response_path="KMSKeyArn",
@@ -180,19 +211,34 @@ EVENT_SOURCE_MAPPING = ResourceType(
             evidence=SCHEMA_DESCRIPTION,
         ),
         "LoggingConfig": Prop(write=_EVENT_SOURCE_MAPPING),
-        "MaximumBatchingWindowInSeconds": Prop(write=_EVENT_SOURCE_MAPPING, unset=0),
+        "MaximumBatchingWindowInSeconds": Prop(
+            write=_EVENT_SOURCE_MAPPING,
+            unset=0,
+            initial_value=_get_initial_batching_window,
+            evidence="CreateEventSourceMapping reference",
+        ),
         "MaximumRecordAgeInSeconds": Prop(
             write=_EVENT_SOURCE_MAPPING,
             unset=-1,
             warn=RevertWarning("older records are discarded", _lowers_limit),
+            initial_value=-1,
+            earlier_defaults=(604800,),
+            evidence=TEMPLATE_REFERENCE,
         ),
         "MaximumRetryAttempts": Prop(
             write=_EVENT_SOURCE_MAPPING,
             unset=-1,
             warn=RevertWarning("failed batches are discarded after fewer retries", _lowers_limit),
+            initial_value=-1,
+            earlier_defaults=(10000,),
+            evidence=TEMPLATE_REFERENCE,
         ),
-        "MetricsConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={"Metrics": []}),
-        "ParallelizationFactor": Prop(write=_EVENT_SOURCE_MAPPING, unset=1),
+        "MetricsConfig": Prop(
+            write=_EVENT_SOURCE_MAPPING, unset={"Metrics": []}, never_defaulted=True, evidence=RECORDED
+        ),
+        "ParallelizationFactor": Prop(
+            write=_EVENT_SOURCE_MAPPING, unset=1, initial_value=1, evidence=TEMPLATE_REFERENCE
+        ),
         "ProvisionedPollerConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={}),
         "Queues": Prop(),
         "ScalingConfig": Prop(
@@ -216,7 +262,9 @@ EVENT_SOURCE_MAPPING = ResourceType(
         "StartingPositionTimestamp": Prop(lambda timestamp: int(timestamp.timestamp())),
         "Tags": Prop(chain(tag_list, sort_by("Key")), response_path="tags", empty=[], write=_TAGS),
         "Topics": Prop(),
-        "TumblingWindowInSeconds": Prop(write=_EVENT_SOURCE_MAPPING, unset=0),
+        "TumblingWindowInSeconds": Prop(
+            write=_EVENT_SOURCE_MAPPING, unset=0, initial_value=0, evidence=LIVE_DEFAULT
+        ),
     },
     dependencies=(
         Dependency(

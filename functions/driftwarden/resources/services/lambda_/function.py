@@ -37,7 +37,14 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call, ErrorField
 from driftwarden.resources.spec.responses import EmptyResponseError, get_path
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, UNDOCUMENTED
+from driftwarden.resources.spec.sources import (
+    LIVE_DEFAULT,
+    LIVE_REVERT,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+    UNDOCUMENTED,
+)
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -261,6 +268,7 @@ FUNCTION = ParentType(
             serialize=as_is,
             unset={"Size": 512},
         ),
+        "EphemeralStorage.Size": Prop(initial_value=512, evidence=TEMPLATE_REFERENCE),
         "FileSystemConfigs": Prop(
             non_empty(map_items(pick("Arn", "LocalMountPath"))),
             convert_uncaptured=non_empty(),
@@ -312,10 +320,17 @@ FUNCTION = ParentType(
         "LoggingConfig": Prop(
             _convert_logging, write=_FUNCTION_CONFIGURATION, serialize=as_is, unset={"LogFormat": "Text"}
         ),
+        "LoggingConfig.ApplicationLogLevel": Prop(default="INFO", evidence=LIVE_DEFAULT),
+        "LoggingConfig.LogFormat": Prop(
+            initial_value="Text",
+            inherited_from=("CapacityProviderConfig", "DurableConfig"),
+            evidence=RECORDED,
+        ),
         "LoggingConfig.LogGroup": Prop(
             initial_value=_get_initial_log_group,
             evidence="LoggingConfig reference",
         ),
+        "LoggingConfig.SystemLogLevel": Prop(default="INFO", evidence=LIVE_DEFAULT),
         "MemorySize": Prop(
             default=128,
             inherited_from=("CapacityProviderConfig",),
@@ -360,6 +375,8 @@ FUNCTION = ParentType(
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             unset={"ApplyOn": "None"},
+            initial_value={"ApplyOn": "None"},
+            evidence=RECORDED,
         ),
         "Tags": Prop(
             tag_list,
@@ -386,6 +403,7 @@ FUNCTION = ParentType(
             unset={"SubnetIds": [], "SecurityGroupIds": []},
             warn="networking is interrupted for up to a minute, and the subnets need free IP addresses",
         ),
+        "VpcConfig.Ipv6AllowedForDualStack": Prop(initial_value=False, evidence=RECORDED),
         "VpcConfig.SubnetIds": Prop(never_defaulted=True, evidence=RECORDED),
     },
     non_schema_fields={

@@ -50,8 +50,16 @@ EVENT_INVOKE_CONFIG = ResourceType(
             _convert_destinations, write=_FUNCTION_EVENT_INVOKE_CONFIG, serialize=as_is
         ),
         "FunctionName": Prop(read=lambda context: context.id_parts[0]),
-        "MaximumEventAgeInSeconds": Prop(write=_FUNCTION_EVENT_INVOKE_CONFIG),
-        "MaximumRetryAttempts": Prop(write=_FUNCTION_EVENT_INVOKE_CONFIG),
+        "MaximumEventAgeInSeconds": Prop(
+            write=_FUNCTION_EVENT_INVOKE_CONFIG,
+            initial_value=21600,
+            evidence="PutFunctionEventInvokeConfig reference",
+        ),
+        "MaximumRetryAttempts": Prop(
+            write=_FUNCTION_EVENT_INVOKE_CONFIG,
+            initial_value=2,
+            evidence="PutFunctionEventInvokeConfig reference",
+        ),
         "Qualifier": Prop(read=_get_qualifier),
     },
     recreation=Recreation((_FUNCTION_EVENT_INVOKE_CONFIG,), is_grant=False),

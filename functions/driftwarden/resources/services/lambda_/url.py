@@ -11,6 +11,7 @@ from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.sources import TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import Write
@@ -67,7 +68,12 @@ URL = ResourceType(
             unset={},
             warn="the set of origins that can call the function changes",
         ),
-        "InvokeMode": Prop(write=_FUNCTION_URL_CONFIG, unset="BUFFERED"),
+        "InvokeMode": Prop(
+            write=_FUNCTION_URL_CONFIG,
+            unset="BUFFERED",
+            initial_value="BUFFERED",
+            evidence=TEMPLATE_REFERENCE,
+        ),
         "Qualifier": Prop(_parse_alias, response_path="FunctionArn"),
         "TargetFunctionArn": Prop(read=lambda context: context.id),
     },

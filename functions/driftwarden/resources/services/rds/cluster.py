@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from typing import Final
+from dataclasses import replace
+from typing import Any, Final
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.services.rds import common, global_cluster, maintenance, modify, watched
 from driftwarden.resources.services.rds.dependencies import CLUSTER_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
@@ -14,17 +15,24 @@ from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, flag, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
-from driftwarden.resources.spec.prop import Prop, declares_any
+from driftwarden.resources.spec.prop import Prop, build_default_group, declares_any
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import LIVE_REVERT, UNDOCUMENTED
+from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 from driftwarden.resources.spec.writes import CustomWrite, as_is
 
+_SOURCES: Final = ("GlobalClusterIdentifier", *common.CLUSTER_SOURCES)
 _MODIFY: Final = modify.build_write("DBCluster")
 _MODIFY_IMMEDIATELY: Final = modify.build_immediate_write("DBCluster")
+
+
+def _get_initial_storage_type(cluster: Properties) -> Any:
+    if str(cluster.get("Engine")).startswith("aurora"):
+        return "aurora"
+    return ABSENT
 
 
 def _set_data_api(update: ResourceUpdate) -> None:
@@ -160,7 +168,13 @@ DB_CLUSTER = ParentType(
             warn=modify.BACKUP_RETENTION_WARNING,
             evidence="CreateDBCluster reference",
         ),
-        "CopyTagsToSnapshot": Prop(write=_MODIFY, unset=False),
+        "CopyTagsToSnapshot": Prop(
+            write=_MODIFY,
+            unset=False,
+            initial_value=False,
+            inherited_from=_SOURCES,
+            evidence=TEMPLATE_REFERENCE,
+        ),
         "DBClusterIdentifier": Prop(),
         "DBClusterInstanceClass": Prop(
             write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.INSTANCE_CLASS_WARNING
@@ -169,12 +183,16 @@ DB_CLUSTER = ParentType(
             response_path="DBClusterParameterGroup",
             write=_MODIFY,
             refuse=modify.UNSET_REFUSAL,
+            initial_value=build_default_group("DBClusterParameterGroupName"),
+            never_defaulted=True,
+            inherited_from=_SOURCES,
+            evidence=RECORDED,
         ),
         "DBSubnetGroupName": Prop(response_path="DBSubnetGroup"),
         "DBSystemId": Prop(),
         "DatabaseInsightsMode": Prop(write=_MODIFY, default="standard", evidence=UNDOCUMENTED),
         "DatabaseName": Prop(
-            ignored_if=declares_any("GlobalClusterIdentifier", *common.CLUSTER_SOURCES),
+            ignored_if=declares_any(*_SOURCES),
             evidence="RestoreDBClusterFromSnapshot reference: a copy keeps the databases of its source",
         ),
         "DeletionProtection": Prop(write=_MODIFY, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
@@ -212,13 +230,20 @@ DB_CLUSTER = ParentType(
         ),
         "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
         "KmsKeyId": Prop(),
-        "ManageMasterUserPassword": common.MANAGED_PASSWORD,
+        "ManageMasterUserPassword": replace(
+            common.MANAGED_PASSWORD, initial_value=False, inherited_from=_SOURCES, evidence=RECORDED
+        ),
         "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
         "MasterUsername": Prop(),
         "MonitoringInterval": Prop(write=_MODIFY_IMMEDIATELY, unset=0),
         "MonitoringRoleArn": Prop(write=_MODIFY_IMMEDIATELY),
         "NetworkType": Prop(
-            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.NETWORK_TYPE_WARNING
+            write=_MODIFY_IMMEDIATELY,
+            refuse=modify.UNSET_REFUSAL,
+            warn=modify.NETWORK_TYPE_WARNING,
+            initial_value="IPV4",
+            inherited_from=_SOURCES,
+            evidence=RECORDED,
         ),
         "PerformanceInsightsEnabled": Prop(
             write=_MODIFY, request_path="EnablePerformanceInsights", unset=False
@@ -251,7 +276,12 @@ DB_CLUSTER = ParentType(
         ),
         "StorageEncrypted": Prop(),
         "StorageType": Prop(
-            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING
+            write=_MODIFY_IMMEDIATELY,
+            refuse=modify.UNSET_REFUSAL,
+            warn=modify.STORAGE_WARNING,
+            initial_value=_get_initial_storage_type,
+            inherited_from=_SOURCES,
+            evidence=TEMPLATE_REFERENCE,
         ),
         "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
         "VpcSecurityGroupIds": Prop(

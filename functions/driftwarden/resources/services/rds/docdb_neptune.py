@@ -12,8 +12,8 @@ from driftwarden.resources.services.rds.watched import build_cluster_fields
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import pluck, tag_list
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
-from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.prop import Prop, build_default_group
+from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import as_is
@@ -55,12 +55,22 @@ _CLUSTER: Final[Mapping[str, Prop]] = {
         warn=modify.BACKUP_RETENTION_WARNING,
         evidence="CreateDBCluster reference",
     ),
-    "CopyTagsToSnapshot": Prop(write=MODIFY_CLUSTER, unset=False),
+    "CopyTagsToSnapshot": Prop(
+        write=MODIFY_CLUSTER,
+        unset=False,
+        initial_value=False,
+        inherited_from=common.CLUSTER_SOURCES,
+        evidence=TEMPLATE_REFERENCE,
+    ),
     "DBClusterIdentifier": Prop(),
     "DBClusterParameterGroupName": Prop(
         response_path="DBClusterParameterGroup",
         write=MODIFY_CLUSTER,
         refuse=modify.UNSET_REFUSAL,
+        initial_value=build_default_group("DBClusterParameterGroupName"),
+        never_defaulted=True,
+        inherited_from=common.CLUSTER_SOURCES,
+        evidence=RECORDED,
     ),
     "DBSubnetGroupName": Prop(response_path="DBSubnetGroup"),
     "DeletionProtection": Prop(write=MODIFY_CLUSTER, unset=False, warn=modify.DELETION_PROTECTION_WARNING),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.arns import get_arn_region
@@ -30,11 +31,18 @@ from driftwarden.resources.spec.converters import (
 )
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
-from driftwarden.resources.spec.prop import Prop, declares_any
+from driftwarden.resources.spec.prop import Prop, build_default_group, declares_any
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup
-from driftwarden.resources.spec.sources import BUG_REPORT, SCHEMA_DEFAULT, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.sources import (
+    BUG_REPORT,
+    RECORDED,
+    SCHEMA_DEFAULT,
+    TEMPLATE_REFERENCE,
+    TERRAFORM,
+    UNDOCUMENTED,
+)
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
@@ -49,6 +57,7 @@ _SOURCES: Final = (
     "SourceDbiResourceId",
 )
 """The properties that make an instance a read replica or a restored copy."""
+_CLUSTER_OR_SOURCES: Final = ("DBClusterIdentifier", *_SOURCES)
 
 _CLUSTER_MANAGED: Final = (
     "AllocatedStorage",
@@ -72,7 +81,7 @@ def _get_backup_region(copies: list[dict[str, Any]]) -> Any:
 
 _IGNORED: Final = "AWS::RDS::DBInstance reference: it does not apply to cluster members, replicas or restores"
 _FROM_CLUSTER: Final = Prop(ignored_if=declares_any("DBClusterIdentifier"), evidence=_IGNORED)
-_FROM_SOURCE: Final = Prop(ignored_if=declares_any("DBClusterIdentifier", *_SOURCES), evidence=_IGNORED)
+_FROM_SOURCE: Final = Prop(ignored_if=declares_any(*_CLUSTER_OR_SOURCES), evidence=_IGNORED)
 
 _MODIFY: Final = modify.build_write("DBInstance", _check_not_cluster_managed)
 _MODIFY_IMMEDIATELY: Final = modify.build_immediate_write("DBInstance", _check_not_cluster_managed)
@@ -162,7 +171,7 @@ _PROPERTIES: Final = {
     "BackupRetentionPeriod": Prop(
         write=_MODIFY_IMMEDIATELY,
         default=1,
-        inherited_from=("DBClusterIdentifier", *_SOURCES),
+        inherited_from=_CLUSTER_OR_SOURCES,
         warn=modify.BACKUP_RETENTION_WARNING,
         evidence="CreateDBInstance reference",
     ),
@@ -176,7 +185,13 @@ _PROPERTIES: Final = {
         evidence='RDS User Guide, "Rotating your SSL/TLS certificate"',
     ),
     "CharacterSetName": _FROM_SOURCE,
-    "CopyTagsToSnapshot": Prop(write=_MODIFY, unset=False),
+    "CopyTagsToSnapshot": Prop(
+        write=_MODIFY,
+        unset=False,
+        initial_value=False,
+        inherited_from=_CLUSTER_OR_SOURCES,
+        evidence=TEMPLATE_REFERENCE,
+    ),
     "CustomIAMInstanceProfile": Prop(response_path="CustomIamInstanceProfile"),
     "DBClusterIdentifier": Prop(),
     "DBInstanceClass": Prop(
@@ -190,12 +205,22 @@ _PROPERTIES: Final = {
         response_path="DBParameterGroups.0.DBParameterGroupName",
         write=_MODIFY,
         refuse=modify.UNSET_REFUSAL,
+        initial_value=build_default_group("DBParameterGroupName"),
+        never_defaulted=True,
+        inherited_from=_SOURCES,
+        evidence=TEMPLATE_REFERENCE,
     ),
     "DBSecurityGroups": Prop(drop_empty_result(pluck("DBSecurityGroupName"))),
     "DBSubnetGroupName": Prop(response_path="DBSubnetGroup.DBSubnetGroupName"),
     "DBSystemId": Prop(),
     "DatabaseInsightsMode": Prop(write=_MODIFY, default="standard", evidence=UNDOCUMENTED),
-    "DedicatedLogVolume": Prop(write=_MODIFY_IMMEDIATELY, unset=False),
+    "DedicatedLogVolume": Prop(
+        write=_MODIFY_IMMEDIATELY,
+        unset=False,
+        initial_value=False,
+        inherited_from=_CLUSTER_OR_SOURCES,
+        evidence=RECORDED,
+    ),
     "DeletionProtection": Prop(write=_MODIFY, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
     "Domain": Prop(response_path="DomainMemberships.0.Domain"),
     "DomainAuthSecretArn": Prop(response_path="DomainMemberships.0.AuthSecretArn"),
@@ -225,7 +250,9 @@ _PROPERTIES: Final = {
     "Iops": _GP3_PERFORMANCE,
     "KmsKeyId": _FROM_CLUSTER,
     "LicenseModel": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL),
-    "ManageMasterUserPassword": common.MANAGED_PASSWORD,
+    "ManageMasterUserPassword": replace(
+        common.MANAGED_PASSWORD, initial_value=False, inherited_from=_CLUSTER_OR_SOURCES, evidence=RECORDED
+    ),
     "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
     "MasterUsername": Prop(),
     "MaxAllocatedStorage": Prop(
@@ -234,15 +261,31 @@ _PROPERTIES: Final = {
         never_defaulted=True,
         evidence="CreateDBInstance reference",
     ),
-    "MonitoringInterval": Prop(write=_MODIFY, unset=0),
+    "MonitoringInterval": Prop(
+        write=_MODIFY,
+        unset=0,
+        initial_value=0,
+        inherited_from=_CLUSTER_OR_SOURCES,
+        evidence=TEMPLATE_REFERENCE,
+    ),
     "MonitoringRoleArn": Prop(write=_MODIFY),
     "MultiAZ": Prop(
         write=_MODIFY_IMMEDIATELY,
         unset=False,
         warn=RevertWarning("no standby takes over when its zone fails", becomes(False, ABSENT)),
+        initial_value=False,
+        inherited_from=_CLUSTER_OR_SOURCES,
+        evidence=RECORDED,
     ),
     "NcharCharacterSetName": _FROM_SOURCE,
-    "NetworkType": Prop(write=_MODIFY_IMMEDIATELY, unset="IPV4", warn=modify.NETWORK_TYPE_WARNING),
+    "NetworkType": Prop(
+        write=_MODIFY_IMMEDIATELY,
+        unset="IPV4",
+        warn=modify.NETWORK_TYPE_WARNING,
+        initial_value="IPV4",
+        inherited_from=_CLUSTER_OR_SOURCES,
+        evidence=RECORDED,
+    ),
     "OptionGroupName": Prop(
         response_path="OptionGroupMemberships.0.OptionGroupName",
         write=_MODIFY_IMMEDIATELY,
@@ -250,9 +293,19 @@ _PROPERTIES: Final = {
         warn=RevertWarning(
             "options missing from the option group are removed with their data", loses_data=True
         ),
+        initial_value=build_default_group("OptionGroupName"),
+        never_defaulted=True,
+        inherited_from=_CLUSTER_OR_SOURCES,
+        evidence=RECORDED,
     ),
     "PerformanceInsightsKMSKeyId": Prop(),
-    "PerformanceInsightsRetentionPeriod": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+    "PerformanceInsightsRetentionPeriod": Prop(
+        write=_MODIFY,
+        refuse=modify.UNSET_REFUSAL,
+        initial_value=7,
+        inherited_from=("DatabaseInsightsMode", *_CLUSTER_OR_SOURCES),
+        evidence="CreateDBInstance reference",
+    ),
     "Port": Prop(
         response_path="Endpoint.Port",
         write=_MODIFY_IMMEDIATELY,
@@ -263,7 +316,9 @@ _PROPERTIES: Final = {
     "PreferredBackupWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
     "PreferredMaintenanceWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
     "ProcessorFeatures": Prop(non_empty()),
-    "PromotionTier": Prop(write=_MODIFY, unset=1),
+    "PromotionTier": Prop(
+        write=_MODIFY, unset=1, initial_value=1, inherited_from=_SOURCES, evidence=TEMPLATE_REFERENCE
+    ),
     "PubliclyAccessible": Prop(
         write=_MODIFY,
         unset=False,

@@ -13,6 +13,7 @@ from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.sources import LIVE_DEFAULT
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import Write
@@ -55,7 +56,7 @@ DB_PROXY = ResourceType(
         ),
         "EndpointNetworkType": _IPV4,
         "EngineFamily": Prop(),
-        "IdleClientTimeout": Prop(write=_DB_PROXY, unset=1800),
+        "IdleClientTimeout": Prop(write=_DB_PROXY, unset=1800, initial_value=1800, evidence=LIVE_DEFAULT),
         "RequireTLS": Prop(
             empty=False,
             write=_DB_PROXY,

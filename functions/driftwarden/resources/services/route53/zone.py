@@ -17,6 +17,8 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.sources import (
     DOMAIN_NAMES,
+    RECORDED,
+    TEMPLATE_REFERENCE,
 )
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
@@ -152,7 +154,13 @@ HOSTED_ZONE = ParentType(
             response_path="HostedZone.Config",
             empty={"Comment": ""},
         ),
-        "HostedZoneConfig.Comment": Prop(write=_HOSTED_ZONE_COMMENT, request_path="Comment", unset=""),
+        "HostedZoneConfig.Comment": Prop(
+            write=_HOSTED_ZONE_COMMENT,
+            request_path="Comment",
+            unset="",
+            never_defaulted=True,
+            evidence=RECORDED,
+        ),
         "HostedZoneFeatures": Prop(
             lambda status: {"AcceleratedRecoveryStatus": status},
             convert_uncaptured=lambda status: {
@@ -191,6 +199,8 @@ HEALTH_CHECK = ResourceType(
     properties={
         "HealthCheckConfig.EnableSNI": Prop(
             initial_value=UNKNOWN, evidence="Terraform's aws_route53_health_check: on by default for HTTPS"
-        )
+        ),
+        "HealthCheckConfig.FailureThreshold": Prop(initial_value=3, evidence=TEMPLATE_REFERENCE),
+        "HealthCheckConfig.Inverted": Prop(initial_value=False, evidence=RECORDED),
     },
 )

@@ -16,7 +16,7 @@ from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import RequestBody, Write
 
@@ -72,10 +72,15 @@ SUBSCRIPTION = ResourceType(
             evidence=SCHEMA_DESCRIPTION,
         ),
         "FilterPolicyScope": Prop(
-            write=(_SCOPE_BEFORE_POLICY, _SCOPE_AFTER_POLICY), unset="MessageAttributes"
+            write=(_SCOPE_BEFORE_POLICY, _SCOPE_AFTER_POLICY),
+            unset="MessageAttributes",
+            initial_value="MessageAttributes",
+            evidence=TEMPLATE_REFERENCE,
         ),
         "Protocol": Prop(),
-        "RawMessageDelivery": Prop(flag, write=_SUBSCRIPTION_ATTRIBUTES, unset=False),
+        "RawMessageDelivery": Prop(
+            flag, write=_SUBSCRIPTION_ATTRIBUTES, unset=False, initial_value=False, evidence=RECORDED
+        ),
         "RedrivePolicy": Prop(
             non_empty(json_document),
             write=_SUBSCRIPTION_ATTRIBUTES,

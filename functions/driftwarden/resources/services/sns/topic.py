@@ -18,7 +18,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, r
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sorting import sort_by
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_tag_batch, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 from driftwarden.resources.spec.watched import WatchedField
@@ -146,7 +146,9 @@ TOPIC = ParentType(
             unset={},
             warn=RevertWarning("all archived messages are deleted", becomes_empty, loses_data=True),
         ),
-        "ContentBasedDeduplication": Prop(flag, write=_TOPIC_ATTRIBUTES, unset=False),
+        "ContentBasedDeduplication": Prop(
+            flag, write=_TOPIC_ATTRIBUTES, unset=False, initial_value=False, evidence=TEMPLATE_REFERENCE
+        ),
         "DataProtectionPolicy": Prop(
             non_empty(json_document),
             never_defaulted=True,
@@ -165,7 +167,11 @@ TOPIC = ParentType(
         ),
         "FifoTopic": Prop(flag),
         "KmsMasterKeyId": Prop(
-            empty="", write=_TOPIC_ATTRIBUTES, warn="publishers without access to that key fail"
+            empty="",
+            write=_TOPIC_ATTRIBUTES,
+            warn="publishers without access to that key fail",
+            never_defaulted=True,
+            evidence=RECORDED,
         ),
         "MaximumMessageSize": Prop(
             number,

@@ -23,7 +23,7 @@ from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, mapping_or_empty
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, find_objects
@@ -257,6 +257,9 @@ WEB_ACL = ParentType(
         "MonetizationConfig": Prop(),
         "Name": Prop(),
         "OnSourceDDoSProtectionConfig": Prop(),
+        "OnSourceDDoSProtectionConfig.ALBLowReputationMode": Prop(
+            initial_value="ACTIVE_UNDER_DDOS", evidence=RECORDED
+        ),
         "Rules": Prop(
             read=_read_rules,
             kind=KeyedList(("Priority",)),
