@@ -111,6 +111,7 @@ _CODED_RULES: Final = {
     "A-TRUST-ACC": (_TRUST, "The trust policy admits another principal"),
     "A-TRUST-ANY": (_TRUST, "The trust policy admits `*`. High if a condition restricts the callers"),
     "A-TRUST-COND": (_TRUST, "The trust policy loses an external id, MFA or source condition"),
+    "A-TRUST-GONE": (_TRUST, "The trust policy shows the id of a deleted role or user, such as `AROA...`"),
     "A-TRUST-OIDC": (_TRUST, "The trust policy admits more federated identities"),
     "A-USERPOL": ("`IAM::User`", "A policy or grant is added to the user"),
     "A-WIDE": (_IDENTITY, "Another action, resource or managed policy is allowed"),

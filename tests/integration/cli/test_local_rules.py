@@ -202,7 +202,7 @@ def test_rule_for_a_role_covers_all_routes_of_a_table(account: Account) -> None:
 
 
 def test_warning_says_what_the_command_alone_misses(edited: Account) -> None:
-    assert "one in five edits of properties that the template omits" in edited.run("drift", "Shop").err
+    assert "most common edits of properties that the template omits" in edited.run("drift", "Shop").err
 
 
 class TestSecrets:

@@ -51,7 +51,12 @@ LOSSY_RECORDINGS = {
 }
 """Cases in which cdkd lists disabled signers, or keeps only a statement's first principal and action."""
 
-EXPECTED_MISSES = {"s43-revocation-off": "older clients have token revocation off by default"}
+EXPECTED_MISSES = {
+    "s43-revocation-off": "older clients have token revocation off by default",
+    "ECS::Cluster.ClusterSettings": "an account setting can turn it on",
+    "RDS::DBInstance.PreferredMaintenanceWindow": "AWS picks the window",
+    "SQS::Queue.SqsManagedSseEnabled": "older queues are not encrypted",
+}
 """Cases that expect a first scan to report a value which proves no edit, with the reason."""
 
 MIN_EDITS_DETECTED = {"a": 300, "b": 199, "c": 75, "d": 30}
@@ -187,11 +192,13 @@ def keep_recorded_fields(actual: Any, recorded: Any) -> Any:
         "open/defaults",
         "open/field",
         "open/hidden-edits",
+        "open/omitted",
         "open/reported-4",
         "open/reported-5",
         "open/reported-6",
         "open/reported-7",
         "open/reported-8",
+        "open/wild",
     ],
 )
 def test_corpus_has_no_false_alarms_misses_or_leaks(corpus: str) -> None:
@@ -253,6 +260,8 @@ def start_frozen_cloud(*edits: str | Path) -> Iterator[tuple[str, str]]:
 
 
 EDITED_READBACKS = {
+    "AWS__Athena__WorkGroup.WgDescend.drifted",
+    "AWS__Cognito__UserPoolClient.Conv3PoolClient.drifted",
     "AWS__IAM__ManagedPolicy.SharedUnionInventory",
     "AWS__Lambda__Function.FreeFormEnvVar.drifted",
     "AWS__Lambda__Function.Handler.drifted",

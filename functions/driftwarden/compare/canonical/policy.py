@@ -103,6 +103,8 @@ def _normalize_statement(statement: Mapping[str, Any], context: PolicyContext) -
         elif key in SET_ELEMENTS:
             items = (_normalize_element(key, item, context) for item in _to_unique_list(value))
             normalized[key] = UnorderedList(items)
+        elif key == "Effect" and _is_plain_text(value):
+            normalized[key] = value.capitalize()  # S3 accepts "allow", and returns "Allow".
         elif key == "Condition" and isinstance(value, Mapping):
             normalized[key] = {
                 operator: _normalize_condition(keys, context) for operator, keys in value.items()

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import filterfalse
@@ -73,6 +74,13 @@ _TRUST_CONDITION: Final = build_severity(
 _TRUSTS_ACCOUNT: Final = build_severity(
     "A-TRUST-ACC", SeverityLevel.HIGH, "another account or service can assume this role"
 )
+_TRUSTS_DELETED: Final = build_severity(
+    "A-TRUST-GONE",
+    SeverityLevel.HIGH,
+    "a trusted role or user was deleted; a new one of that name is not trusted",
+)
+_UNIQUE_ID: Final = re.compile(r"(?:AROA|AIDA)[A-Z0-9]+")
+"""What IAM shows in place of a deleted principal's ARN (IAM User Guide, "IAM role principals")."""
 
 
 def classify_resource_policy(
@@ -138,7 +146,10 @@ def _classify_public_statement(resource_type: str, statement: Statement) -> Seve
 
 def classify_trust_policy(recorded: Sequence[Statement], added: Sequence[Statement]) -> Iterator[Severity]:
     """Yield one severity for each statement that was added to a role's trust policy."""
+    with_deleted = [item for item in added if _adds_only_deleted_principals(recorded, item)]
     for statement in added:
+        if statement in with_deleted:
+            continue
         if has_wildcard_principal(statement):
             if restricts_callers(statement):
                 yield _TRUSTS_MATCHING
@@ -150,6 +161,18 @@ def classify_trust_policy(recorded: Sequence[Statement], added: Sequence[Stateme
             yield _TRUST_CONDITION
         else:
             yield _TRUSTS_ACCOUNT
+    # This comes last, so that a new grant of the same level supplies the finding's reason.
+    if with_deleted:
+        yield _TRUSTS_DELETED
+
+
+def _adds_only_deleted_principals(recorded: Sequence[Statement], added: Statement) -> bool:
+    """Return whether a statement has a deleted principal, and grants its other principals nothing new."""
+    principals = get_principals(added)
+    existing = set(filterfalse(_UNIQUE_ID.fullmatch, principals))
+    if existing == principals:
+        return False
+    return not find_uncovered(({**added, "Principal": {"AWS": [name]}} for name in existing), recorded)
 
 
 def _is_condition_removed(

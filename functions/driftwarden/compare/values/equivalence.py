@@ -135,6 +135,15 @@ def _is_omitted_default(prop: PropertyContext, expected: Any, actual: Any) -> bo
     return is_placeholder and prop.is_default(expected)
 
 
+@trace_rule("Both values mean that the setting is not configured.", Verdict.DEFAULT)
+def _are_both_unconfigured(prop: PropertyContext, expected: Any, actual: Any) -> bool:
+    """Match an undone edit: a topic has no `TracingConfig` at first, and "PassThrough" after an undo."""
+    if not prop.spec.unconfigured_values:
+        return False
+    values = (*prop.spec.unconfigured_values, prop.spec.default)
+    return expected in values and actual in values
+
+
 @trace_rule("The service normalizes both values to the same stored form.")
 def _is_same_when_stored(prop: PropertyContext, expected: str, actual: str) -> bool:
     kind = get_value_kind(prop)
@@ -165,7 +174,7 @@ class ValueComparator:
         if isinstance(expected, SecretText):
             # Joining the characters gives the plaintext as an ordinary string.
             return self._is_same_secret(prop, "".join(expected), actual)
-        if self._are_same_tags(prop, expected, actual):
+        if self._are_same_tags(prop, expected, actual) or _are_both_unconfigured(prop, expected, actual):
             return True
         if not self.baseline_read_from_aws and _is_omitted_default(prop, expected, actual):
             return True

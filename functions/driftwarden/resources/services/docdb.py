@@ -1,5 +1,7 @@
 """Amazon DocumentDB."""
 
+from dataclasses import replace
+
 from driftwarden.resources.services.rds import global_cluster
 from driftwarden.resources.services.rds.common import (
     MANAGED_PASSWORD,
@@ -15,6 +17,7 @@ from driftwarden.resources.services.rds.docdb_neptune import (
 from driftwarden.resources.services.rds.modify import CERTIFICATE_WARNING, STORAGE_WARNING, UNSET_REFUSAL
 from driftwarden.resources.spec.converters import drop_empty_result, pick
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.update_handler import UpdateHandler
 
 DB_INSTANCE = build_instance_type(
     "AWS::DocDB::DBInstance",
@@ -34,28 +37,35 @@ DB_INSTANCE = build_instance_type(
     },
 )
 
-DB_CLUSTER = build_cluster_type(
-    "AWS::DocDB::DBCluster",
-    "docdb",
-    {
-        "GlobalClusterIdentifier": Prop(
-            unreadable_reason="DocumentDB's DescribeDBClusters does not return it",
-            evidence="DBCluster reference",
-        ),
-        "ManageMasterUserPassword": MANAGED_PASSWORD,
-        "MasterUserPassword": Prop(unreadable_reason="passwords are never returned"),
-        "MasterUserSecretKmsKeyId": Prop(response_path="MasterUserSecret.KmsKeyId"),
-        "MasterUsername": Prop(),
-        "ServerlessV2ScalingConfiguration": Prop(
-            drop_empty_result(pick("MinCapacity", "MaxCapacity")), write=MODIFY_CLUSTER, refuse=UNSET_REFUSAL
-        ),
-        "StorageType": Prop(
-            write=MODIFY_CLUSTER,
-            default="standard",
-            warn=STORAGE_WARNING,
-            evidence="CreateDBCluster reference",
-        ),
-    },
+DB_CLUSTER = replace(
+    build_cluster_type(
+        "AWS::DocDB::DBCluster",
+        "docdb",
+        {
+            "GlobalClusterIdentifier": Prop(
+                unreadable_reason="DocumentDB's DescribeDBClusters does not return it",
+                evidence="DBCluster reference",
+            ),
+            "ManageMasterUserPassword": MANAGED_PASSWORD,
+            "MasterUserPassword": Prop(unreadable_reason="passwords are never returned"),
+            "MasterUserSecretKmsKeyId": Prop(response_path="MasterUserSecret.KmsKeyId"),
+            "MasterUsername": Prop(),
+            "ServerlessV2ScalingConfiguration": Prop(
+                drop_empty_result(pick("MinCapacity", "MaxCapacity")),
+                write=MODIFY_CLUSTER,
+                refuse=UNSET_REFUSAL,
+            ),
+            "StorageType": Prop(
+                write=MODIFY_CLUSTER,
+                default="standard",
+                warn=STORAGE_WARNING,
+                evidence="CreateDBCluster reference",
+            ),
+        },
+    ),
+    update_handler=UpdateHandler(
+        not_resent=("RotateMasterUserPassword",), evidence="ModifyDBCluster reference: it rotates the secret"
+    ),
 )
 
 

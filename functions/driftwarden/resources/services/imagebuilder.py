@@ -1,7 +1,7 @@
 """EC2 Image Builder."""
 
 from driftwarden.resources.spec.prop import TERRAFORM_SET
-from driftwarden.resources.spec.sources import LIVE_REVERT
+from driftwarden.resources.spec.sources import CDKD_PROVIDER, LIVE_REVERT
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
@@ -22,5 +22,7 @@ DISTRIBUTION = ResourceType(
 )
 
 INFRASTRUCTURE = ResourceType(
-    name="AWS::ImageBuilder::InfrastructureConfiguration", properties={"InstanceTypes": TERRAFORM_SET}
+    name="AWS::ImageBuilder::InfrastructureConfiguration",
+    properties={"InstanceTypes": TERRAFORM_SET},
+    update_handler=UpdateHandler(rejected_if_empty=("ResourceTags",), evidence=CDKD_PROVIDER),
 )

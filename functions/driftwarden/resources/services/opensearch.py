@@ -5,19 +5,25 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.core.model import UNKNOWN, Properties
+from driftwarden.core.property_paths import iter_fields
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED
+from driftwarden.resources.spec.sources import CDKD_PROVIDER, LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 
 
-def _drop_legacy_option(model: Model, _: Properties) -> None:
+def _drop_rejected_options(model: Model, stored: Properties) -> None:
+    """Drop the options that AWS returns even for a domain that does not support them."""
     drop_fields(model.get("AdvancedOptions", {}), "override_main_response_version")
+    options = model.get("AIMLOptions")
+    is_enabled = any(value in (True, "ENABLED") for _, value in iter_fields(options))
+    if options == stored.get("AIMLOptions") and not is_enabled:
+        drop_fields(model, "AIMLOptions")
 
 
 def _list_modifying_properties(domain: Any) -> dict[str, Any]:
@@ -63,8 +69,9 @@ DOMAIN = ResourceType(
     },
     update_handler=UpdateHandler(
         not_resent=("AdvancedSecurityOptions.MasterUserOptions",),
-        finalize_model=_drop_legacy_option,
+        finalize_model=_drop_rejected_options,
         reset_values={"IPAddressType": "ipv4"},
-        evidence=f"MasterUserOptions reference: it sets the password; the rest: {LIVE_REVERT}",
+        evidence=f"MasterUserOptions reference: it sets the password; AIMLOptions: {CDKD_PROVIDER}; "
+        f"the rest: {LIVE_REVERT}",
     ),
 )

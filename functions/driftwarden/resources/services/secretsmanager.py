@@ -155,6 +155,27 @@ SECRET = ParentType(
     ),
 )
 
+_ROTATION_SETTING = Prop(
+    refuse="an update of the schedule can rotate the secret at once",
+    evidence="RotateSecret reference: RotateImmediately is true by default",
+)
+
+ROTATION_SCHEDULE = ResourceType(
+    name="AWS::SecretsManager::RotationSchedule",
+    properties={
+        "ExternalSecretRotationMetadata": _ROTATION_SETTING,
+        "ExternalSecretRotationRoleArn": _ROTATION_SETTING,
+        "HostedRotationLambda": _ROTATION_SETTING,
+        "RotateImmediatelyOnUpdate": _ROTATION_SETTING,
+        "RotationLambdaARN": _ROTATION_SETTING,
+        "RotationRules": _ROTATION_SETTING,
+        "RotationRules.AutomaticallyAfterDays": Prop(
+            rewritten_reason="it is calculated from the schedule after each rotation",
+            evidence="RotationRulesType reference",
+        ),
+    },
+)
+
 TARGET_ATTACHMENT = ResourceType(
     name="AWS::SecretsManager::SecretTargetAttachment",
     # The registry schema lists secretsmanager:GetSecretValue for the read handler.

@@ -21,6 +21,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.sources import BUG_REPORT
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
@@ -234,4 +235,34 @@ DOCUMENT = ParentType(
             initial_value=UNKNOWN,
         ),
     },
+)
+
+_ASSOCIATION_SETTING = Prop(
+    warn="the association runs at once, unless ApplyOnlyAtCronInterval is true",
+    evidence="UpdateAssociation reference",
+)
+
+ASSOCIATION = ResourceType(
+    name="AWS::SSM::Association",
+    properties=dict.fromkeys(
+        (
+            "ApplyOnlyAtCronInterval",
+            "AssociationDispatchAssumeRole",
+            "AssociationName",
+            "AutomationTargetParameterName",
+            "CalendarNames",
+            "ComplianceSeverity",
+            "DocumentVersion",
+            "MaxConcurrency",
+            "MaxErrors",
+            "Name",
+            "OutputLocation",
+            "Parameters",
+            "ScheduleExpression",
+            "ScheduleOffset",
+            "SyncCompliance",
+            "Targets",
+        ),
+        _ASSOCIATION_SETTING,
+    ),
 )

@@ -16,7 +16,7 @@ from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
+from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -142,4 +142,9 @@ STATE_MACHINE = ResourceType(
         not_resent=("DefinitionS3Location", "DefinitionSubstitutions"),
         evidence="the Step Functions resource provider accepts one definition, and returns DefinitionString",
     ),
+)
+
+ALIAS = ResourceType(
+    name="AWS::StepFunctions::StateMachineAlias",
+    update_handler=UpdateHandler(not_resent=("DeploymentPreference",), evidence=CDKD_PROVIDER),
 )

@@ -28,8 +28,9 @@ from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes, decry
 from driftwarden.scan.snapshots.values.deployments import follow_resources
 
 NOT_CHECKED = (
-    "Without a snapshot, only about one in five edits of properties that the template omits is found. The "
-    "others, and changed secret values, were not checked."
+    "Without a snapshot, as in a first scan, most common edits of properties that the template omits are "
+    "found, fewer rare ones, and no changed secret. `driftwarden explain STACK RESOURCE` lists the values "
+    "that were not checked."
 )
 
 

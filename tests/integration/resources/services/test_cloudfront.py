@@ -294,3 +294,19 @@ def test_access_control_revert_sends_full_config(sandbox: Sandbox) -> None:
     assert operation == "UpdateOriginAccessControl"
     assert request["IfMatch"]
     assert request[field] == result
+
+
+def test_undeclared_root_object_and_headers_policy_are_removed() -> None:
+    config = build_config()
+    desired = convert_to_template(config)
+    del desired["DefaultRootObject"]
+    config["DefaultCacheBehavior"]["ResponseHeadersPolicyId"] = OTHER_POLICY
+
+    ((_, request),) = capture_writes(
+        make_resource_state("AWS::CloudFront::Distribution", "E1", DistributionConfig=desired),
+        {"GetDistributionConfig": {"DistributionConfig": config, "ETag": "1"}},
+        {"DistributionConfig": desired},
+    )
+
+    assert request["DistributionConfig"]["DefaultRootObject"] == ""
+    assert "ResponseHeadersPolicyId" not in request["DistributionConfig"]["DefaultCacheBehavior"]

@@ -85,3 +85,22 @@ def test_cluster_may_show_the_upgrade_setting_of_its_instance(cluster: str, aler
     off = {"AutoMinorVersionUpgrade": False}
     deployed = Deployed("RDS::DBCluster", {}, {"RDS::DBInstance": off | {"DBClusterIdentifier": cluster}})
     assert deployed.scan(None, off)[0] == alerts
+
+
+def build_policy(effect: str) -> dict[str, Any]:
+    return {"Statement": [{"Effect": effect, "Principal": "*", "Action": "s3:GetObject", "Resource": "*"}]}
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "values"),
+    [
+        ("IAM::InstanceProfile", "Roles", (["app"], ["App"], ["App2"])),
+        ("IAM::ManagedPolicy", "Users", (["ann"], ["Ann"], ["Bob"])),
+        ("IAM::User", "Groups", (["staff"], ["Staff"], ["Admins"])),
+        ("S3::BucketPolicy", "PolicyDocument", tuple(map(build_policy, ("deny", "Deny", "Allow")))),
+    ],
+)
+def test_aws_may_correct_the_letter_case(kind: str, name: str, values: Any) -> None:
+    declared, returned, edited = ({name: value} for value in values)
+    assert not Deployed(kind, declared).scan(None, returned)[0]
+    assert Deployed(kind, declared).scan(None, edited)[0] == {name}

@@ -24,3 +24,7 @@ def test_initial_value_needs_the_resource_and_overrides_the_schema() -> None:
 
     assert prop.get_initial_value() is UNKNOWN
     assert prop.get_default() is ABSENT
+
+
+def test_initial_value_keeps_an_equal_default_of_the_schema() -> None:
+    assert get_property("AWS::CodePipeline::Pipeline", ("ExecutionMode",)).get_default() == "SUPERSEDED"

@@ -194,6 +194,23 @@ class TestTrustPolicy:
         result = classify("IAM::Role", [TRUST_STATEMENT], [TRUST_STATEMENT, new], "AssumeRolePolicyDocument")
         assert result == (rule, level)
 
+    @pytest.mark.parametrize(
+        ("principals", "rule"),
+        [
+            ([["AROAEXAMPLE1234567890"]], "A-TRUST-GONE"),
+            ([["AIDAEXAMPLE1234567890", "111122223333"]], "A-TRUST-GONE"),
+            ([["AROAEXAMPLE1234567890", "999988887777"]], "A-TRUST-ACC"),
+            ([["AROAEXAMPLE1234567890"], ["999988887777"]], "A-TRUST-ACC"),
+            ([["AROAEXAMPLE1234567890", "*"]], "A-TRUST-ANY"),
+        ],
+    )
+    def test_deleted_principal_is_no_grant_and_hides_none(self, principals: Any, rule: str) -> None:
+        before = [
+            {**TRUST_STATEMENT, "Principal": {"AWS": ["111122223333", "arn:aws:iam::111122223333:role/ci"]}}
+        ]
+        after = [{**TRUST_STATEMENT, "Principal": {"AWS": names}} for names in principals]
+        assert classify("IAM::Role", before, after, "AssumeRolePolicyDocument")[0] == rule
+
     def test_removed_external_id_is_high(self) -> None:
         restricted = {**TRUST_STATEMENT, "Condition": {"StringEquals": {"sts:ExternalId": "x"}}}
         result = classify("IAM::Role", [restricted], [TRUST_STATEMENT], "AssumeRolePolicyDocument")

@@ -13,7 +13,7 @@ from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.cloud_control.patch import Patch, build_patch
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.resources.registry import list_types
+from driftwarden.resources.registry import get_declared_properties, list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -66,6 +66,15 @@ def test_patch_contains_only_the_difference() -> None:
         ("RDS::DBInstance", {}, {"MasterUserPassword": "initial", "DBSnapshotIdentifier": "old"}, {}),
         ("Lambda::Function", {"Code": {}}, {"Code": {"ZipFile": "pass"}}, {"Code": {}}),
         ("SecretsManager::Secret", {}, {"GenerateSecretString": {"PasswordLength": 30}}, {}),
+        ("DocDB::DBCluster", {}, {"RotateMasterUserPassword": True}, {}),
+        (
+            "StepFunctions::StateMachineAlias",
+            {},
+            {"DeploymentPreference": {"Type": "ALL_AT_ONCE", "StateMachineVersionArn": "arn"}},
+            {},
+        ),
+        ("Bedrock::Flow", {}, {"DefinitionString": "{}"}, {}),
+        ("Bedrock::Flow", {}, {"DefinitionS3Location": {"Bucket": "flows", "Key": "a"}}, {}),
         ("RedshiftServerless::Workgroup", {}, {"SnapshotName": "old"}, {}),
         ("SSM::Parameter", {"Tier": "Advanced"}, {"Tier": "Intelligent-Tiering"}, {"Tier": "Advanced"}),
         (
@@ -365,3 +374,38 @@ def test_declared_handler_facts_match_the_schema(spec: ResourceType) -> None:
     for name, value in handler.reset_values.items():
         assert name in schema.root.properties
         assert get_value(build_model(spec.name[5:], {name: None}, {name: ABSENT}), (name,)) == value
+
+
+def test_empty_image_builder_tags_are_not_sent() -> None:
+    assert revert_unrelated("ImageBuilder::InfrastructureConfiguration", {"ResourceTags": {}}) == {}
+
+
+def test_domain_gets_its_machine_learning_options_only_if_they_are_on_or_reverted() -> None:
+    kind = "OpenSearchService::Domain"
+    on, off = ({"AIMLOptions": {"S3VectorsEngine": {"Enabled": flag}}} for flag in (True, False))
+    assert revert_unrelated(kind, off) == {}
+    assert revert_unrelated(kind, on) == on
+    assert build_model(kind, on, off) == off
+
+
+def test_rotation_schedule_is_never_written() -> None:
+    kind = "AWS::SecretsManager::RotationSchedule"
+    template, live = ({"RotationRules": {"AutomaticallyAfterDays": days}} for days in (30, 365))
+    assert "rotate the secret" in expect_refusal(plan_subject(kind, live, template=template)).reason
+
+    schema = get_schema(kind)
+    assert schema is not None
+    refused = {name for name, prop in get_declared_properties(kind).items() if prop.refuse}
+    assert schema.root.properties.keys() - refused == {"Id", "SecretId"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "text"),
+    [
+        ("SSM::Association", "ScheduleOffset", "runs at once"),
+        ("Synthetics::Canary", "FailureRetentionPeriod", "starts the canary"),
+    ],
+)
+def test_plan_warns_of_the_action_that_an_update_starts(kind: str, name: str, text: str) -> None:
+    step = expect_step(plan_subject(f"AWS::{kind}", {name: 1}, template={name: 2}))
+    assert text in str(step)

@@ -135,7 +135,6 @@ _API_READER = ResourceType(
     },
 )
 
-_API_SOURCES = (*DEFINITION.sources, "CloneFrom")
 _API = build_patch_write("UpdateRestApi", {"restApiId": "{id}"})
 
 API = ParentType(
@@ -152,15 +151,14 @@ API = ParentType(
     expansions=(DEFINITION,),
     derived_from={"Description": DEFINITION.sources},
     properties={
-        "ApiKeySourceType": Prop(initial_value="HEADER", inherited_from=_API_SOURCES, evidence=RECORDED),
+        "ApiKeySourceType": Prop(initial_value="HEADER", inherited_from=("CloneFrom",), evidence=RECORDED),
         "BinaryMediaTypes": Prop(write=_API, request_path="/binaryMediaTypes", unset=[]),
-        "Description": Prop(never_defaulted=True, inherited_from=_API_SOURCES, evidence=RECORDED),
         "MinimumCompressionSize": Prop(
             write=_API,
             request_path="/minimumCompressionSize",
             unset="",
             never_defaulted=True,
-            inherited_from=_API_SOURCES,
+            inherited_from=("CloneFrom",),
             evidence=RECORDED,
         ),
         "Policy": Prop(

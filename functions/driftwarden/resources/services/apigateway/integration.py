@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.converters import capitalize_keys, rename_fields
 from driftwarden.resources.spec.protocols import ResourceRead
 
@@ -67,7 +68,15 @@ def _to_response_list(by_status: Mapping[str, Any]) -> list[Any]:
     return [_KEY_CASING(by_status[status]) for status in sorted(by_status)]
 
 
+def _restore_empty_text(leaf: Any) -> Any:
+    """API Gateway returns an empty mapping template as null (aws-cli issue 1610)."""
+    if leaf is None:
+        return ""
+    return leaf
+
+
 def _to_template_format(response: Mapping[str, Any]) -> dict[str, Any]:
+    response = map_leaves(response, _restore_empty_text)
     result: dict[str, Any] = _KEY_CASING(_METHOD(response))
     if "integrationResponses" in response:
         result["IntegrationResponses"] = _to_response_list(response["integrationResponses"])

@@ -124,6 +124,7 @@ METHOD = ResourceType(
         "RequestParameters",
         "RequestValidatorId",
     ),
+    read_formats={"Integration": 1},
     properties={
         "ApiKeyRequired": Prop(
             write=_METHOD,

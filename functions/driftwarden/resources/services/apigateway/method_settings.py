@@ -14,16 +14,39 @@ from driftwarden.resources.spec.converters import (
 )
 from driftwarden.resources.spec.protocols import ResourceRead
 
+_DEFAULTS: Final = {
+    "cacheDataEncrypted": False,
+    "cacheTtlInSeconds": 300,
+    "cachingEnabled": False,
+    "dataTraceEnabled": False,
+    "loggingLevel": "OFF",
+    "metricsEnabled": False,
+    "throttlingBurstLimit": 5000,
+    "throttlingRateLimit": 10000,
+}
+"""As in recorded GetStages responses. Some accounts have other throttling limits."""
+
 
 def read_method_settings(context: ResourceRead) -> Any:
     """Read only the declared settings, if there are any; AWS returns every setting for each method."""
     responses = context.get("main.methodSettings", {})
     declared = context.properties.get("MethodSettings")
     if not isinstance(declared, list) or not declared:
-        return [
-            _read_method_setting(_build_entry_with_all_settings(key), responses) for key in responses
-        ] or ABSENT
+        return _read_undeclared_settings(responses) or ABSENT
     return [_read_method_setting(entry, responses) for entry in declared]
+
+
+def _read_undeclared_settings(responses: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Read the entries that have an effect. An entry of defaults remains after an edit is undone."""
+    keys = list(responses)
+    # Otherwise, an entry of defaults exempts its method from the settings of all methods.
+    if _has_only_defaults(responses.get(ALL_METHODS, {})):
+        keys = [key for key in keys if not _has_only_defaults(responses[key])]
+    return [_read_method_setting(_build_entry_with_all_settings(key), responses) for key in keys]
+
+
+def _has_only_defaults(response: Mapping[str, Any]) -> bool:
+    return all(response.get(name, default) == default for name, default in _DEFAULTS.items())
 
 
 def _build_entry_with_all_settings(key: str) -> dict[str, Any]:

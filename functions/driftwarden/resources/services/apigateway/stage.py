@@ -75,6 +75,7 @@ STAGE = ParentType(
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetStage", {"restApiId": REST_API, "stageName": "{id}"}),),
     uncaptured=("Tags",),
+    read_formats={"MethodSettings": 1},
     creation_marker="createdDate",
     non_schema_fields={
         "WebAclArn": build_web_acl_field("webAclArn"),

@@ -30,7 +30,6 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.sources import (
     ERROR_MESSAGE,
-    LIVE_DEFAULT,
     LIVE_REVERT,
     RECORDED,
     SCHEMA_DESCRIPTION,
@@ -84,9 +83,7 @@ API = ParentType(
         "DisableExecuteApiEndpoint": Prop(
             write=_API, unset=False, warn=RevertWarning("the default endpoint is enabled", becomes(False))
         ),
-        "IpAddressType": Prop(
-            write=_API, initial_value="ipv4", inherited_from=DEFINITION.sources, evidence=LIVE_DEFAULT
-        ),
+        "IpAddressType": Prop(write=_API),
         "Name": Prop(
             empty="", initial_value=UNKNOWN, write=_API, unset=ABSENT, evidence="ImportApi reference"
         ),

@@ -79,8 +79,10 @@ def _merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) 
     live = update.live["DistributionConfig"]
     config = {name: value for name, value in current.items() if not _is_extra_field(name, desired, live)}
     changed = {name: copy(value) for name, value in desired.items() if value != live.get(name, ABSENT)}
-    if live.get("Logging") and "Logging" not in desired:
-        changed["Logging"] = {}
+    # These must be sent even if they are not set.
+    for name, empty in (("Comment", ""), ("DefaultRootObject", ""), ("Logging", {})):
+        if live.get(name) and name not in desired:
+            changed[name] = empty
     _select_default_certificate(changed, live)
 
     # Values that cdkd captured from AWS are complete. Values from a template may lack required fields.
@@ -91,6 +93,9 @@ def _merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) 
         else:
             config[field] = _fill_from_current(value, current.get(field))
 
+    if behavior := changed.get("DefaultCacheBehavior"):
+        detached = {"OriginRequestPolicyId", "ResponseHeadersPolicyId"} - behavior.keys()
+        drop_fields(config["DefaultCacheBehavior"], *detached)
     if "ViewerCertificate" in changed:
         certificate = config["ViewerCertificate"].items()
         config["ViewerCertificate"] = {

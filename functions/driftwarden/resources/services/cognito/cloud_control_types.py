@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from datetime import timedelta
+from functools import partial
 from typing import Any
 
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties
+from driftwarden.core.model import UNKNOWN
 from driftwarden.core.property_paths import get_value, replace_value
-from driftwarden.resources.services.cognito.dependencies import CLIENT_DEPENDENCIES, resolve_validity_units
+from driftwarden.resources.services.cognito.dependencies import (
+    CLIENT_DEPENDENCIES,
+    get_initial_validity,
+    resolve_validity_units,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
@@ -31,30 +34,19 @@ USER_POOL_USER = ResourceType(
 )
 
 
-def _build_initial_validity(
-    token: str, validity: timedelta, default_unit: str
-) -> Callable[[Properties], Any]:
-    """Build a function that returns a token's default validity in the client's unit, such as 60 minutes."""
-
-    def get_validity(client: Properties) -> Any:
-        if "TokenValidityUnits" not in client and f"{token}Validity" not in client:
-            return ABSENT
-        unit = get_value(client, ("TokenValidityUnits", token))
-        if unit not in ("seconds", "minutes", "hours", "days"):
-            unit = default_unit
-        return validity // timedelta(**{unit: 1}) or ABSENT
-
-    return get_validity
+def _build_validity_prop(token: str) -> Prop:
+    return Prop(
+        initial_value=partial(get_initial_validity, token),
+        never_defaulted=True,
+        inherited_from=("TokenValidityUnits",),
+        evidence=TEMPLATE_REFERENCE,
+    )
 
 
 USER_POOL_CLIENT = ResourceType(
     name="AWS::Cognito::UserPoolClient",
     properties={
-        "AccessTokenValidity": Prop(
-            initial_value=_build_initial_validity("AccessToken", timedelta(hours=1), "hours"),
-            inherited_from=("TokenValidityUnits",),
-            evidence=TEMPLATE_REFERENCE,
-        ),
+        "AccessTokenValidity": _build_validity_prop("AccessToken"),
         "AllowedOAuthFlowsUserPoolClient": Prop(initial_value=False, evidence=TEMPLATE_REFERENCE),
         "AuthSessionValidity": Prop(initial_value=3, evidence=RECORDED),
         "EnableTokenRevocation": Prop(
@@ -63,21 +55,13 @@ USER_POOL_CLIENT = ResourceType(
             evidence='Cognito Developer Guide, "Revoking tokens": on for new clients, but not older ones',
         ),
         "ExplicitAuthFlows": Prop(never_defaulted=True, evidence=RECORDED),
-        "IdTokenValidity": Prop(
-            initial_value=_build_initial_validity("IdToken", timedelta(hours=1), "hours"),
-            inherited_from=("TokenValidityUnits",),
-            evidence=TEMPLATE_REFERENCE,
-        ),
+        "IdTokenValidity": _build_validity_prop("IdToken"),
         "PreventUserExistenceErrors": Prop(initial_value="LEGACY", evidence=TEMPLATE_REFERENCE),
         "RefreshTokenRotation": Prop(
             initial_value={"Feature": "DISABLED", "RetryGracePeriodSeconds": 0},
             evidence="terraform-provider-aws pull request 47374: omitted, or this once it is turned off",
         ),
-        "RefreshTokenValidity": Prop(
-            initial_value=_build_initial_validity("RefreshToken", timedelta(days=30), "days"),
-            inherited_from=("TokenValidityUnits",),
-            evidence=TEMPLATE_REFERENCE,
-        ),
+        "RefreshTokenValidity": _build_validity_prop("RefreshToken"),
         "SupportedIdentityProviders": Prop(never_defaulted=True, evidence=RECORDED),
         "TokenValidityUnits": Prop(
             controlled_by=resolve_validity_units,

@@ -79,6 +79,18 @@ _DEFAULT_VALIDITY: Final = {
     "IdToken": _Validity(1, "hours"),
     "RefreshToken": _Validity(30, "days"),
 }
+_UNIT_SECONDS: Final = {"seconds": 1, "minutes": 60, "hours": 3600, "days": 86400}
+
+
+def get_initial_validity(token: str, client: Properties) -> Any:
+    """Return a token's default validity in the client's unit, such as 60 for minutes, or else ABSENT."""
+    default = _DEFAULT_VALIDITY[token]
+    # A severity rule passes the value without its unit, and must not compare minutes with hours.
+    if "TokenValidityUnits" not in client and client.get(f"{token}Validity") != default.amount:
+        return ABSENT
+    default_seconds = _UNIT_SECONDS[default.unit]
+    unit_seconds = _UNIT_SECONDS.get(get_path(client, f"TokenValidityUnits.{token}"), default_seconds)
+    return default.amount * default_seconds // unit_seconds or ABSENT
 
 
 def resolve_validity_units(value: ControlledValue) -> Any:

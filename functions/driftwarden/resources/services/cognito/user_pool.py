@@ -118,9 +118,7 @@ USER_POOL = ParentType(
             write=UPDATE_POOL,
             warn=RevertWarning("deletion protection is disabled", becomes("INACTIVE")),
         ),
-        "DeviceConfiguration": Prop(empty={}, write=UPDATE_POOL),
-        "DeviceConfiguration.ChallengeRequiredOnNewDevice": Prop(initial_value=False, evidence=RECORDED),
-        "DeviceConfiguration.DeviceOnlyRememberedOnUserPrompt": Prop(initial_value=False, evidence=RECORDED),
+        "DeviceConfiguration": Prop(empty={}, write=UPDATE_POOL, never_defaulted=True, evidence=RECORDED),
         "EmailAuthenticationMessage": Prop(
             response_path="mfa.EmailMfaConfiguration.Message", empty="", write=MFA_WRITES
         ),

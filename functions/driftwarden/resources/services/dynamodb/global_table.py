@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 from driftwarden.resources.services.dynamodb import changes, replicas, settings
@@ -132,7 +131,7 @@ GLOBAL_TABLE = ParentType(
         ),
         "Replicas.*.ContributorInsightsSpecification.Enabled": Prop(initial_value=False, evidence=RECORDED),
         "Replicas.*.ContributorInsightsSpecification.Mode": _IF_DECLARED,
-        "Replicas.*.DeletionProtectionEnabled": replace(_IF_DECLARED, initial_value=False, evidence=RECORDED),
+        "Replicas.*.DeletionProtectionEnabled": _IF_DECLARED,
         "Replicas.*.DisassociationProtectionEnabled": _IF_DECLARED,
         "Replicas.*.GlobalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
         "Replicas.*.GlobalTableSettingsReplicationMode": _IF_DECLARED,

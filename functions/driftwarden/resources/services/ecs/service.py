@@ -339,7 +339,7 @@ SERVICE = ResourceType(
         "LoadBalancers.*.TargetGroupArn": _TARGET_GROUP_OF_PAIR,
         "NetworkConfiguration": Prop(capitalize_keys(), write=_SERVICE, warn=_REDEPLOY_WARNING),
         "NetworkConfiguration.AwsvpcConfiguration.AssignPublicIp": Prop(
-            default="DISABLED", initial_value="DISABLED", evidence="AwsVpcConfiguration reference"
+            default="DISABLED", evidence="AwsVpcConfiguration reference"
         ),
         "PlacementConstraints": Prop(
             capitalize_keys(), empty=[], write=_SERVICE, kind=ComparisonKind.SET, evidence=TERRAFORM

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 
@@ -49,3 +51,9 @@ def get_sibling_policy_names(context: ResourceRead, principal_property: str) -> 
         if context.id in principals:
             names.add(sibling.properties.get("PolicyName", ""))
     return names
+
+
+PRINCIPAL_NAME: Final = Prop(
+    kind=ComparisonKind.CASELESS, evidence="CreateRole reference: names are not distinguished by case"
+)
+"""The name of a role, user or group. IAM accepts any letter case, and returns its own."""

@@ -6,7 +6,7 @@ from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.resources.services.iam.common import NOT_FOUND
+from driftwarden.resources.services.iam.common import NOT_FOUND, PRINCIPAL_NAME
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pluck
 from driftwarden.resources.spec.prop import Prop
@@ -61,6 +61,7 @@ INSTANCE_PROFILE = ResourceType(
             write=_ROLE,
             warn="instances briefly have no credentials",
         ),
+        "Roles.*": PRINCIPAL_NAME,
     },
 )
 

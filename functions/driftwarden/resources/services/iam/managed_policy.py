@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from driftwarden.core.keyed_lists import get_element_name
-from driftwarden.resources.services.iam.common import NOT_FOUND, build_list_call
+from driftwarden.resources.services.iam.common import NOT_FOUND, PRINCIPAL_NAME, build_list_call
 from driftwarden.resources.services.iam.siblings import build_attachment_finder
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, non_empty, pluck, tag_list
@@ -101,6 +101,7 @@ MANAGED_POLICY = ResourceType(
     properties={
         "Description": Prop(empty=""),
         "Groups": _build_principals_prop("Group", _GROUPS, evidence="ListEntitiesForPolicy reference"),
+        "Groups.*": PRINCIPAL_NAME,
         "ManagedPolicyName": Prop(response_path="PolicyName"),
         "Path": Prop(default="/", evidence="CreatePolicy reference"),
         "PolicyDocument": Prop(
@@ -110,8 +111,10 @@ MANAGED_POLICY = ResourceType(
             warn="the permissions of all attached principals change",
         ),
         "Roles": _build_principals_prop("Role", _ROLES, evidence=RECORDED),
+        "Roles.*": PRINCIPAL_NAME,
         "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
         "Users": _build_principals_prop("User", _USERS, evidence="ListEntitiesForPolicy reference"),
+        "Users.*": PRINCIPAL_NAME,
     },
     writes=(_DOCUMENT, _ROLES, _GROUPS, _USERS, _TAGS),
 )

@@ -9,7 +9,12 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.iam.children import GROUP_CHILDREN, USER_CHILDREN
-from driftwarden.resources.services.iam.common import NOT_FOUND, build_list_call, get_sibling_policy_names
+from driftwarden.resources.services.iam.common import (
+    NOT_FOUND,
+    PRINCIPAL_NAME,
+    build_list_call,
+    get_sibling_policy_names,
+)
 from driftwarden.resources.services.iam.siblings import (
     find_sibling_group_memberships,
     find_sibling_inline_policies,
@@ -386,6 +391,7 @@ USER = ParentType(
             element_key=get_element_name,
             evidence=RECORDED,
         ),
+        "Groups.*": PRINCIPAL_NAME,
         "LoginProfile": Prop(read=_read_login_profile),
         "LoginProfile.PasswordResetRequired": Prop(
             normalize=lambda _: False, evidence="UpdateLoginProfile reference"

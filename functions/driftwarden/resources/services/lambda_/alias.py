@@ -73,14 +73,16 @@ def _is_alias(record: ResourceState, resource: str) -> bool:
 _find_scaling_ranges = scaled_by("lambda:function:ProvisionedConcurrency", _is_alias)
 
 
-def _resolve_scaled_to_zero(value: ControlledValue) -> Any:
-    """Return the expected provisioned concurrency, or ABSENT if auto scaling can have removed it.
+def _resolve_scaled_concurrency(value: ControlledValue) -> Any:
+    """Return the expected provisioned concurrency, which auto scaling can have added or removed.
 
     Lambda's minimum is 1, so scaling to 0 deletes the configuration.
     """
-    if value.actual is not ABSENT or value.expected is ABSENT:
+    if (value.actual is ABSENT) == (value.expected is ABSENT):
         return value.expected
-    ranges = _find_scaling_ranges(value.record, value.all_stacks)
+    ranges = list(_find_scaling_ranges(value.record, value.all_stacks))
+    if ranges and value.expected is ABSENT:
+        return value.actual
     if any(str(bounds.minimum) == "0" for bounds in ranges):
         return ABSENT
     return value.expected
@@ -94,12 +96,12 @@ ALIAS = ResourceType(
             controlled_by=accept_if(_is_released_version), evidence="CodeDeploy AppSpec reference"
         ),
         "ProvisionedConcurrencyConfig": Prop(
-            controlled_by=_resolve_scaled_to_zero, evidence="PutProvisionedConcurrencyConfig reference"
+            never_defaulted=True,
+            controlled_by=_resolve_scaled_concurrency,
+            evidence="PutProvisionedConcurrencyConfig reference",
         ),
         "ProvisionedConcurrencyConfig.ProvisionedConcurrentExecutions": Prop(
-            autoscaled_by=_find_scaling_ranges,
-            never_defaulted=True,
-            evidence="PutProvisionedConcurrencyConfig reference",
+            autoscaled_by=_find_scaling_ranges
         ),
         "RoutingConfig": Prop(
             never_defaulted=True, controlled_by=_resolve_canary_weight, evidence=SCHEMA_DESCRIPTION

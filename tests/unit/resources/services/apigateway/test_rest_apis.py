@@ -190,3 +190,34 @@ def test_uncaptured_method_uses_template_format(responses: StubResponses, read: 
         {"StatusCode": "200", "ResponseModels": {"a/b": "Empty"}},
         {"StatusCode": "404"},
     ]
+
+
+def test_null_mapping_template_is_read_as_empty(responses: StubResponses, read: ResourceReader) -> None:
+    response = {"statusCode": "200", "responseTemplates": {"application/json": None}}
+    responses["apigateway:GetMethod"] = {
+        "httpMethod": "OPTIONS",
+        "methodIntegration": {"type": "MOCK", "integrationResponses": {"200": response}},
+    }
+    declared = {
+        "Type": "MOCK",
+        "IntegrationResponses": [{"StatusCode": "200", "ResponseTemplates": {"application/json": ""}}],
+    }
+    live = get_properties(read(METHOD, "a1|r1|OPTIONS", {"Integration": declared}, captured=False))
+    assert live["Integration"] == declared
+
+
+@pytest.mark.parametrize(
+    ("of_all", "of_one", "methods"),
+    [({}, {}, []), ({}, {"throttlingRateLimit": 5.0}, ["GET"]), ({"loggingLevel": "INFO"}, {}, ["*", "GET"])],
+)
+def test_undeclared_method_settings_without_effect_are_omitted(
+    responses: StubResponses,
+    read: ResourceReader,
+    of_all: dict[str, object],
+    of_one: dict[str, object],
+    methods: list[str],
+) -> None:
+    off = {"loggingLevel": "OFF", "metricsEnabled": False, "throttlingRateLimit": 10000.0}
+    responses["apigateway:GetStage"] = {"methodSettings": {"*/*": off | of_all, "orders/GET": off | of_one}}
+    settings = get_properties(read(STAGE, "prod", PARENT)).get("MethodSettings", [])
+    assert [setting["HttpMethod"] for setting in settings] == methods

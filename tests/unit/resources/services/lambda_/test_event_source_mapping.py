@@ -122,3 +122,11 @@ def test_denied_tags_are_unreadable_and_never_empty(responses: StubResponses, re
     stub_mapping(responses)
     responses.add_error("lambda:ListTags", "AccessDeniedException", status=403)
     assert assert_unreadable(read("AWS::Lambda::EventSourceMapping", UUID)).action == "lambda:ListTags"
+
+
+def test_alias_of_another_function_is_not_the_declared_function(
+    responses: StubResponses, read: ResourceReader
+) -> None:
+    stub_mapping(responses, FunctionArn=f"{FUNCTION}:prod")
+    live = assert_live(read("AWS::Lambda::EventSourceMapping", UUID, {"FunctionName": "prod"}))
+    assert live["FunctionName"] == f"{FUNCTION}:prod"

@@ -1,0 +1,76 @@
+"""After an undo, AWS often says "off" where it said nothing before. That ends the finding."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.property_paths import replace_value
+from driftwarden.resources.registry import list_types
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
+from tests.support.compare.records import build_record
+from tests.support.scan.captures import SOURCES, WatchedResource
+
+
+def list_off_values(prop: Prop) -> list[Any]:
+    """Return what AWS can say after an undo: what a revert sends, and a default."""
+    values = [prop.reset_value, prop.default]
+    # An initial value can differ from an empty one, as a security group's outbound rules do.
+    if prop.empty is ABSENT:
+        values.append(prop.initial_value)
+    return [value for value in values if value not in (ABSENT, UNKNOWN, prop.empty) and not callable(value)]
+
+
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize(
+    "spec",
+    [spec for spec in list_types() if any(map(list_off_values, spec.properties.values()))],
+    ids=lambda spec: spec.name,
+)
+def test_off_in_place_of_nothing_is_no_finding(source: str, spec: ResourceType) -> None:
+    reported = []
+    for name, prop in spec.properties.items():
+        if "*" in name:
+            continue
+        path = tuple(name.split("."))
+        for off in list_off_values(prop):
+            resource = WatchedResource(
+                source, build_record("It", spec.name), replace_value({}, path, prop.empty)
+            )
+            resource.scan()
+            if resource.scan(replace_value({}, path, off)):
+                reported.append((name, prop.empty, off))
+    assert reported == []
+
+
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize(
+    ("kind", "name", "values"),
+    [
+        ("SNS::Topic", "TracingConfig", ("", "Active", "PassThrough")),
+        ("SNS::Topic", "SignatureVersion", ("", "2", "1")),
+        ("SNS::Topic", "SignatureVersion", ("1", "2", "")),
+        ("SecretsManager::Secret", "KmsKeyId", ("", "alias/own", "alias/aws/secretsmanager")),
+        ("DynamoDB::Table", "TableClass", (ABSENT, "STANDARD_INFREQUENT_ACCESS", "STANDARD")),
+        (
+            "Cognito::UserPoolClient",
+            "RefreshTokenRotation",
+            (
+                ABSENT,
+                {"Feature": "ENABLED", "RetryGracePeriodSeconds": 10},
+                {"Feature": "DISABLED", "RetryGracePeriodSeconds": 0},
+            ),
+        ),
+    ],
+)
+def test_finding_ends_when_the_edit_is_undone(source: str, kind: str, name: str, values: Any) -> None:
+    deployed, edited, undone = (replace_value({}, (name,), value) for value in values)
+    resource = WatchedResource(source, build_record("It", f"AWS::{kind}"), deployed)
+
+    assert resource.scan() == []
+    assert resource.scan(edited) == [name]
+    assert resource.scan(undone) == []
+    assert resource.scan(edited) != []
