@@ -203,7 +203,11 @@ def keep_recorded_fields(actual: Any, recorded: Any) -> Any:
 )
 def test_corpus_has_no_false_alarms_misses_or_leaks(corpus: str) -> None:
     command = f"{DRIFTWARDEN} compare --jsonl"
-    *details, line = run_scorer(TOOLS / "score_compare.py", CORPUS / f"{corpus}.jsonl", "--command", command)
+    # These cases repeat write-only values as live ones, which cannot be edited.
+    mutations = "0" if corpus == "open/omitted" else "2"
+    *details, line = run_scorer(
+        TOOLS / "score_compare.py", CORPUS / f"{corpus}.jsonl", "--command", command, "--mutations", mutations
+    )
     missed = {text.split()[1] for text in details if text.startswith("miss ")}
     assert missed <= EXPECTED_MISSES.keys()
     assert parse_metrics(r"^cases (\d+)", line) > (0,)

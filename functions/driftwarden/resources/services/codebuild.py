@@ -27,7 +27,6 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sources import (
     RECORDED,
-    SCHEMA_DESCRIPTION,
     TEMPLATE_REFERENCE,
     TERRAFORM,
     UNDOCUMENTED,
@@ -298,7 +297,10 @@ PROJECT = ParentType(
         ),
         "Cache.Type": Prop(initial_value="NO_CACHE", evidence=RECORDED),
         "ConcurrentBuildLimit": Prop(
-            write=_SETTINGS, unset=-1, never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+            write=_SETTINGS,
+            default=-1,
+            never_defaulted=True,
+            evidence="UpdateProject reference: -1 means no limit",
         ),
         "Description": Prop(empty="", write=_SETTINGS),
         "EncryptionKey": Prop(

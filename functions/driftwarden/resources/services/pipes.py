@@ -22,7 +22,6 @@ PIPE = ResourceType(
         properties={name: build_object_reader(name) for name in ("SourceParameters", "TargetParameters")},
     ),
     properties={
-        "Description": Prop(never_defaulted=True, evidence=RECORDED),
         "DesiredState": Prop(initial_value="RUNNING", evidence=RECORDED),
         "SourceParameters": _PARAMETERS,
         "SourceParameters.FilterCriteria.Filters": Prop(

@@ -73,7 +73,7 @@ SCHEDULE = ResourceType(
         "ActionAfterCompletion": WatchedField("ActionAfterCompletion", empty="NONE", safe=("NONE",)),
     },
     properties={
-        "Description": Prop(write=_SCHEDULE, never_defaulted=True, evidence=RECORDED),
+        "Description": Prop(write=_SCHEDULE),
         "EndDate": Prop(iso_time, write=_SCHEDULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "FlexibleTimeWindow": Prop(
             write=_SCHEDULE, refuse=RevertWarning("a schedule requires FlexibleTimeWindow", becomes_empty)

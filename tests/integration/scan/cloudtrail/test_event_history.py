@@ -22,7 +22,7 @@ OTHER_QUEUE = "https://sqs.us-east-1.amazonaws.com/123456789012/mail"
 DEPLOYER = {"type": "IAMUser", "arn": "arn:aws:iam::123456789012:user/ci", "userName": "ci"}
 BY_CLOUDFORMATION = DEPLOYER | {"invokedBy": "cloudformation.amazonaws.com"}
 DERIVED = "MaximumMessageSize"
-"""An undeclared attribute whose changes only the capture shows."""
+"""An undeclared attribute. Only the snapshot shows a change to its earlier default, 262144."""
 ROLE = "arn:aws:iam::123456789012:role/deploy"
 
 
@@ -89,7 +89,7 @@ class Shop:
 
     def deploy(self, timeout: int = 60, **derived: str) -> None:
         """Deploy a timeout, from which AWS derives other attributes."""
-        record = self.edit("ci", VisibilityTimeout=str(timeout), **(derived or {DERIVED: "5000"}))
+        record = self.edit("ci", VisibilityTimeout=str(timeout), **(derived or {DERIVED: "262144"}))
         record["userIdentity"] = BY_CLOUDFORMATION
         self.account.deploy_queue({"VisibilityTimeout": timeout})
 
@@ -222,7 +222,7 @@ class TestSideEffects:
     @pytest.mark.parametrize("first", [Shop.scan, Shop.scan_queue])
     @pytest.mark.parametrize("second", [Shop.scan, Shop.scan_queue])
     def test_write_that_history_shows_late_alerts(self, shop: Shop, first: Any, second: Any) -> None:
-        late = shop.edit("mal", MaximumMessageSize="5000")
+        late = shop.edit("mal", MaximumMessageSize="262144")
         shop.records.remove(late)
         shop.deploy()
         assert first(shop) == []
@@ -334,7 +334,7 @@ class TestSideEffects:
         assert sorted(shop.scan()) == [DERIVED, "MessageRetentionPeriod"]
 
     def test_finding_of_a_partial_scan_stays_open(self, shop: Shop) -> None:
-        shop.records.remove(shop.edit("mal", MaximumMessageSize="5000"))
+        shop.records.remove(shop.edit("mal", MaximumMessageSize="262144"))
         assert shop.scan_queue() == [DERIVED]
         shop.deploy()
         shop.scan()
@@ -347,7 +347,7 @@ class TestSideEffects:
         assert shop.scan() == []
 
     def test_edit_that_took_effect_after_the_last_scan_alerts(self, shop: Shop) -> None:
-        request = {"queueUrl": shop.account.url, "attributes": {DERIVED: "5000"}}
+        request = {"queueUrl": shop.account.url, "attributes": {DERIVED: "262144"}}
         shop.records.append(shop.build_record(requestParameters=request))
         shop.scan()
         shop.deploy()
@@ -362,8 +362,8 @@ class TestSideEffects:
         assert (shop.alerts, shop.list_authors(), shop.load("latest")["exitStatus"]) == ([], {}, 0)
 
     def test_second_deployment_before_the_recheck_is_quiet(self, shop: Shop) -> None:
-        for timeout in (60, 70):
-            shop.deploy(timeout, MaximumMessageSize=str(100 * timeout))
+        for timeout, size in ((60, "262144"), (70, "1048576")):
+            shop.deploy(timeout, MaximumMessageSize=size)
             assert shop.scan() == []
         shop.wait(15)
         assert shop.scan() == shop.scan() == []

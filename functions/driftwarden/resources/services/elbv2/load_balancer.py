@@ -47,7 +47,8 @@ _INITIAL_ATTRIBUTES: Final = {
 
 def _list_initial_attributes(balancer: Properties) -> list[dict[str, str]]:
     attributes = dict(_INITIAL_ATTRIBUTES)
-    if balancer.get("Type") in ("gateway", "network"):
+    # The differ also asks without a resource, and would then accept any value of an unlisted attribute.
+    if not balancer or balancer.get("Type") in ("gateway", "network"):
         attributes["load_balancing.cross_zone.enabled"] = "false"
     return [{"Key": key, "Value": value} for key, value in attributes.items()]
 

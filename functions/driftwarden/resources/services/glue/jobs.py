@@ -125,7 +125,6 @@ JOB = ResourceType(
         "NotificationProperty": Prop(
             read=_build_defaulted_reader("NotificationProperty.NotifyDelayAfter", 0)
         ),
-        "NotificationProperty.NotifyDelayAfter": Prop(never_defaulted=True, evidence=RECORDED),
         "NumberOfWorkers": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
         "Role": Prop(empty=""),
         "SecurityConfiguration": Prop(empty=""),

@@ -81,6 +81,7 @@ _SELF_MANAGED: Final = convert_fields(
 
 
 _MAX_UNBATCHED_MESSAGES: Final = 10
+_LIMIT_EVIDENCE: Final = "CreateEventSourceMapping reference; older responses in the Lambda Developer Guide"
 _GROUP_IS_FIXED: Final = "the consumer group cannot be changed after creation"
 
 _CHANGING: Final = frozenset({"Creating", "Disabling", "Enabling", "Updating"})
@@ -223,7 +224,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
             warn=RevertWarning("older records are discarded", _lowers_limit),
             initial_value=-1,
             earlier_defaults=(604800,),
-            evidence=TEMPLATE_REFERENCE,
+            evidence=_LIMIT_EVIDENCE,
         ),
         "MaximumRetryAttempts": Prop(
             write=_EVENT_SOURCE_MAPPING,
@@ -231,7 +232,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
             warn=RevertWarning("failed batches are discarded after fewer retries", _lowers_limit),
             initial_value=-1,
             earlier_defaults=(10000,),
-            evidence=TEMPLATE_REFERENCE,
+            evidence=_LIMIT_EVIDENCE,
         ),
         "MetricsConfig": Prop(
             write=_EVENT_SOURCE_MAPPING, unset={"Metrics": []}, never_defaulted=True, evidence=RECORDED

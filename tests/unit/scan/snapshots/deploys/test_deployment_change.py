@@ -153,13 +153,15 @@ class TestCdkd:
         before, after = (read({}, {TIMEOUT: value}, by_cdkd=True) for value in (45, "45"))
         assert deploy(before, after).absorbed_paths == ()
 
-    @pytest.mark.parametrize(("was_captured", "absorbed"), [(True, (("KmsMasterKeyId",),)), (False, ())])
+    @pytest.mark.parametrize(("was_captured", "absorbed"), [(True, (("DeduplicationScope",),)), (False, ())])
     def test_declared_value_that_the_new_capture_lacks_was_removed(
         self, absorbed: Any, *, was_captured: bool
     ) -> None:
-        before = read({"KmsMasterKeyId": "a", "B": 1}, {"KmsMasterKeyId": "a", "B": 1}, by_cdkd=was_captured)
+        before = read(
+            {"DeduplicationScope": "a", "B": 1}, {"DeduplicationScope": "a", "B": 1}, by_cdkd=was_captured
+        )
         assert (
-            deploy(before, read({"KmsMasterKeyId": "a", "B": 1}, {"B": 1}, by_cdkd=True)).absorbed_paths
+            deploy(before, read({"DeduplicationScope": "a", "B": 1}, {"B": 1}, by_cdkd=True)).absorbed_paths
             == absorbed
         )
 
