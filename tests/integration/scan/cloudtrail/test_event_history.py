@@ -200,7 +200,7 @@ class TestSideEffects:
         assert (shop.alerts, shop.load("latest").get("findings", [])) == ([], [])
         shop.edit("mal", MaximumMessageSize="1048576")
         assert shop.scan() == [DERIVED]
-        assert shop.alerts[0]["findings"][0]["expected"] == 5000
+        assert shop.alerts[0]["findings"][0]["expected"] == 262144
 
     def test_recheck_reads_only_the_time_that_can_have_late_events(self, shop: Shop) -> None:
         shop.wait(600)

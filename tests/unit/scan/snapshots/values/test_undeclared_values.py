@@ -295,8 +295,8 @@ class TestStoredValues:
 
 
 class TestReadFormats:
-    BEFORE: ClassVar = {"Name": "jobs", "Description": "a", "ScheduleExpressionTimezone": "UTC"}
-    AFTER: ClassVar = {"Name": "jobs", "Description": "b", "ScheduleExpressionTimezone": "CET"}
+    BEFORE: ClassVar = {"Name": "jobs", "Description": "a", "GroupName": "day"}
+    AFTER: ClassVar = {"Name": "jobs", "Description": "b", "GroupName": "night"}
 
     @pytest.fixture
     def formats(self, monkeypatch: pytest.MonkeyPatch) -> dict[str, int]:
@@ -311,8 +311,8 @@ class TestReadFormats:
     @pytest.mark.parametrize(
         ("raised", "reported"),
         [
-            ({}, ["Description", "ScheduleExpressionTimezone"]),
-            ({"Description": 1}, ["ScheduleExpressionTimezone"]),
+            ({}, ["Description", "GroupName"]),
+            ({"Description": 1}, ["GroupName"]),
             ({"*": 1}, []),
         ],
     )
