@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from driftwarden.core.errors import DeadlineExceededError, GateError, UnverifiedInvocationError
-from driftwarden.gate.documents import Decision, PlanDocument
+from driftwarden.gate.documents import Decision, PlanDocument, shorten_id
 from driftwarden.gate.execution_verifier import EXECUTE_STATES
 from driftwarden.gate.executor import PlanExecutor
 from driftwarden.gate.masked_values import load_masked_value_check
@@ -99,13 +99,13 @@ def _verify_approval(
         matches_input = matches_input and expand_plan_id(source.input["planId"]) == run.plan_id
         if not (matches_input and matches_plan(decision, plan)):
             raise UnverifiedInvocationError(
-                f"The stored decision on plan {run.plan_id} does not match the input of {source.arn}. "
-                "No action was taken. Check the object's version history to find who wrote it."
+                f"The stored decision on plan {shorten_id(run.plan_id)} does not match the input of "
+                f"{source.arn}. No action was taken. Check the object's version history to find who wrote it."
             )
 
     if len(decision.executions) < environment.approvals:
         raise UnverifiedInvocationError(
-            f"The stored decision on plan {run.plan_id} has {len(decision.executions)} of "
+            f"The stored decision on plan {shorten_id(run.plan_id)} has {len(decision.executions)} of "
             f"{environment.approvals} approvals. No action was taken. "
             "Check the object's version history to find who wrote it."
         )

@@ -14,13 +14,14 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import DriftwardenError, GateError, UsageError
 from driftwarden.core.formatting.names import format_untrusted, truncate_list
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId, StackState
 from driftwarden.findings.storage.store import load_history
-from driftwarden.gate.documents import Verification, VerificationStatus
+from driftwarden.gate.documents import Verification, VerificationStatus, shorten_id
 from driftwarden.gate.execution_verifier import VERIFY_STATE
 from driftwarden.gate.masked_values import hash_masked_values
+from driftwarden.gate.messages.fields import describe_editors
 from driftwarden.gate.messages.outcome_text import render_nested_advice
 from driftwarden.gate.messages.review import build_review
 from driftwarden.gate.plan_limits import limit_plan
@@ -136,7 +137,7 @@ def _refuse_ended_findings(
         if finding.end_reason and not finding.suppression:
             raise UsageError(
                 f"The finding {finding_id} is no longer open. It was {finding.state} at "
-                f"{finding.timeline.since}: {format_untrusted(finding.end_reason)}."
+                f"{format_time(finding.timeline.since)}: {format_untrusted(finding.end_reason)}."
             )
 
 
@@ -154,7 +155,8 @@ def _build_stored_review(environment: GateEnvironment, content: PlanContent) -> 
     stored = environment.audit_store.get_plan(content.ref, content.id)
     hashes = hash_masked_values(content, environment.clients, environment.key_arn)
     links = environment.build_approval_links(stored)
-    return build_review(stored, links, hashes, environment.audit_store.get_editors(stored.plan))
+    editors = describe_editors(environment.audit_store.get_open_findings(stored.plan))
+    return build_review(stored, links, hashes, editors)
 
 
 def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackId) -> list[str]:
@@ -190,7 +192,7 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
         resources=[
             item.model_copy(update={"stale_paths": stale.get(item.logical_id, [])}) for item in verified
         ],
-        still_drifted=list_remaining_drift(rescan.report.findings),
+        still_drifted=list_remaining_drift(rescan.report.findings, rescan.report.resources),
         not_compared=[resource.logical_id for resource in rescan.report.resources if resource.cause],
         nested_stacks=_list_drifted_nested_stacks(environment, approved.stack_id),
     )
@@ -207,7 +209,7 @@ def explain_empty_plan(
 
     `content` is the plan within the requested scope. `full_plan` also has the items that were left out.
     """
-    blockers = [f"{item.logical_id} ({item.kind.value}): {item.reason}" for item in content.refused]
+    blockers = [f"{item.resource_name.name}: {item.reason}" for item in content.refused]
     if content.scope and content.scope.paths:
         blockers = blockers or ["the selected findings have no value that can be written"]
     elif full_plan.removals and not (content.scope and content.scope.removals):
@@ -269,6 +271,7 @@ def _fetch_status(name: str, plan_id: str, environment: GateEnvironment) -> str:
         return ""
     except (BotoCoreError, ClientError) as error:
         raise GateError(
-            f"Failed to check whether plan {plan_id} has an open run ({format_aws_error(error)}). Allow "
-            "states:DescribeExecution on the executions of the state machine."
+            f"Failed to check whether plan {shorten_id(plan_id)} has an open run "
+            f"({format_aws_error(error)}). Allow states:DescribeExecution on the executions of the state "
+            f"machine."
         ) from error

@@ -19,7 +19,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import ApprovalExpired, PublishError, UnknownPlan, UnverifiedInvocationError
 from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
-from driftwarden.gate.documents import ApprovalRequest, Decision
+from driftwarden.gate.documents import ApprovalRequest, Decision, shorten_id
 from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
 from driftwarden.gate.rules import DecisionRequest, build_already_decided_error, build_decision, matches_plan
 from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference, build_run_name
@@ -119,8 +119,8 @@ def _process_decision(
     approval_requests, run = _find_latest_run(audit_store.list_approvals(plan_id), environment)
     if caller.started_at < run.started_at:
         raise ApprovalExpired(
-            f"{caller.name} decided on an earlier request for plan {plan_id}, which has ended; nothing was "
-            "changed. Submit a new decision for the pending request."
+            f"{caller.name} decided on an earlier request for plan {shorten_id(plan_id)}, which has ended; "
+            f"nothing was changed. Submit a new decision for the pending request."
         )
 
     approval = approval_requests[0]
@@ -153,7 +153,7 @@ def _process_decision(
 
 def _build_just_expired_error(plan_id: str) -> ApprovalExpired:
     return ApprovalExpired(
-        f"The request for plan {plan_id} just expired or was stopped; nothing was changed. "
+        f"The request for plan {shorten_id(plan_id)} just expired or was stopped; nothing was changed. "
         "Request the revert again."
     )
 
@@ -191,8 +191,8 @@ def _find_latest_run(
             continue
         return [approval for approval in approval_requests if approval.execution == newest.execution], run
     raise UnknownPlan(
-        f"No approval is pending for plan {approval_requests[0].plan_id}: its stored requests refer to no "
-        "valid run. Check the objects' version history to find who wrote them."
+        f"No approval is pending for plan {shorten_id(approval_requests[0].plan_id)}: its stored requests "
+        f"refer to no valid run. Check the objects' version history to find who wrote them."
     )
 
 
@@ -208,8 +208,14 @@ def _build_new_decision(
 
     if run.status != RUNNING:
         raise ApprovalExpired(
-            f"The execution of plan {approval.plan_id} has ended ({run.status}); nothing was changed, and "
-            "nothing can be decided any more. Request the revert again."
+            f"The execution of plan {shorten_id(approval.plan_id)} has ended ({run.status}); nothing was "
+            f"changed, and nothing can be decided any more. Request the revert again."
+        )
+    # The executor checks this again, because the findings can also end after the approval.
+    if plan and audit_store.get_ended_findings(plan.plan).is_expired:
+        raise ApprovalExpired(
+            f"The request for plan {shorten_id(approval.plan_id)} has expired, because all of its findings "
+            "have ended; nothing was changed. If the edit was made again, request a new revert."
         )
     if request.decision == "approve" and environment.four_eyes:
         environment.approver_policy.refuse_self_approval(approval.requested_by, request.decided_by)
@@ -273,7 +279,7 @@ def _detect_forgery(
 ) -> UnverifiedInvocationError | None:
     """Return an error unless a real execution submitted the stored decision for this run."""
     advice = "it was not delivered. Check the object's version history to find who wrote it."
-    prefix = f"The stored decision on plan {approval.plan_id} does not match"
+    prefix = f"The stored decision on plan {shorten_id(approval.plan_id)} does not match"
     if stored is None:
         return UnverifiedInvocationError(f"{prefix} the decision schema; {advice}")
 
@@ -315,7 +321,7 @@ def _send_decision(clients: Clients, approval: ApprovalRequest, decision: Decisi
         if get_error_code(error) in _STALE_TOKEN_CODES:
             return False
         raise PublishError(
-            f"Failed to deliver the decision on plan {approval.plan_id} to the waiting execution "
+            f"Failed to deliver the decision on plan {shorten_id(approval.plan_id)} to the waiting execution "
             f"({format_aws_error(error)}). The decision is stored; start decide again to deliver it."
         ) from error
     return True

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+from driftwarden.core.advice import format_cli_command
 from driftwarden.core.errors import GateError, PublishError, UnverifiedInvocationError
-from driftwarden.gate.documents import RunStatus
+from driftwarden.gate.documents import RunStatus, shorten_id
 from driftwarden.gate.event_log import log_request
 from driftwarden.gate.execution_verifier import APPROVAL_STATE, STOPPED_STATUSES
 from driftwarden.gate.messages.approval import build_approval_notification, count_hidden_warnings
@@ -76,12 +77,13 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
     # No decision is possible before the token is stored, so a false summary cannot be approved.
     if {name: value for name, value in run.review.items() if name != "reason"} != review:
         raise UnverifiedInvocationError(
-            f"The review in the input of {execution} does not match plan {run.plan_id}. No approval was "
-            "requested. Request the revert again; if this recurs, check who changed the planner function."
+            f"The review in the input of {execution} does not match plan {shorten_id(run.plan_id)}. No "
+            f"approval was requested. Request the revert again; if this recurs, check who changed the "
+            f"planner function."
         )
 
     notification = build_approval_notification(
-        approval, plan, links, environment.audit_store.get_editors(plan.plan)
+        approval, plan, links, environment.audit_store.get_open_findings(plan.plan)
     )
     # An approver may have read either the notification or the console.
     hidden = max(count_hidden_warnings(notification), review["omitted"].get("warnings", 0))
@@ -110,9 +112,9 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
     if environment.audit_store.get_ended_findings(plan.plan).is_expired:
         return {"reminded": False}
     links = environment.build_approval_links(plan)
-    editors = environment.audit_store.get_editors(plan.plan)
+    findings = environment.audit_store.get_open_findings(plan.plan)
     _publish_request(
-        environment, build_approval_notification(approval, plan, links, editors, is_reminder=True), plan.plan
+        environment, build_approval_notification(approval, plan, links, findings, is_reminder=True), plan.plan
     )
     return {"reminded": True}
 
@@ -163,7 +165,9 @@ def _publish_request(environment: GateEnvironment, notification: Alert, plan: Pl
     publish_notification(environment.clients, environment.approvals_topic_arn, notification)
     try:
         if topic := environment.chat_topic_arn:
-            publish_to_chat(environment.clients, topic, build_request_message(notification, plan.stack_id))
+            command = format_cli_command(environment.deployment, "revert", "show", shorten_id(plan.id))
+            message = build_request_message(notification, plan.stack_id, command)
+            publish_to_chat(environment.clients, topic, message)
     except (GateError, PublishError):
         # A retry would notify the approvers twice.
         logger.exception("Failed to send the request to chat")

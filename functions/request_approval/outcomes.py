@@ -18,7 +18,7 @@ from driftwarden.core.errors import (
     UnknownPlan,
     UnverifiedInvocationError,
 )
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.findings.lifecycle import mark_reverted
 from driftwarden.findings.storage.store import load_history
 from driftwarden.gate.documents import RunOutcome, RunStatus
@@ -142,7 +142,7 @@ def apply_expiry(outcome: RunOutcome, environment: GateEnvironment) -> RunOutcom
 
     if not ended.is_expired:
         return outcome
-    error = f"All findings of the request had ended by {ended.latest}."
+    error = f"All findings of the request had ended by {format_time(ended.latest)}."
     return outcome.model_copy(update={"ending": RunStatus.EXPIRED, "error": error})
 
 

@@ -15,7 +15,7 @@ from pydantic import Field, Json
 from driftwarden.core.errors import PlanMismatch, PublishError, UnverifiedInvocationError, UsageError
 from driftwarden.gate.approver_policy import ApproverPolicy
 from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
-from driftwarden.gate.documents import Decision, PlanDocument
+from driftwarden.gate.documents import Decision, PlanDocument, shorten_id
 from driftwarden.gate.execution_verifier import EnteredState, ExecutionVerifier
 from driftwarden.gate.keys import build_plan_key
 from driftwarden.gate.messages.notification import NotificationLinks, build_rejected_invocation_notification
@@ -109,15 +109,16 @@ class GateEnvironment(RevertEnvironment):
         decision = self.audit_store.get_decision(run.plan_id, run.number)
         if decision is None or run.decision is None:
             raise UnverifiedInvocationError(
-                f"Plan {run.plan_id} has no stored decision. No action was taken."
+                f"Plan {shorten_id(run.plan_id)} has no stored decision. No action was taken."
             )
         if (
             compute_decision_hash(decision) != run.decision.decision_hash
             or decision.execution != run.decision.execution
         ):
             raise UnverifiedInvocationError(
-                f"The stored decision on plan {run.plan_id} does not match the one that the execution "
-                "received. No action was taken. Check the object's version history to find who wrote it."
+                f"The stored decision on plan {shorten_id(run.plan_id)} does not match the one that the "
+                f"execution received. No action was taken. Check the object's version history to find who "
+                f"wrote it."
             )
         return decision
 
@@ -125,7 +126,9 @@ class GateEnvironment(RevertEnvironment):
         """Load a run's plan. Raises like `AuditStore.get_plan`, also if it is for another account."""
         plan = self.audit_store.get_plan(run.ref, run.plan_id)
         if run.account != plan.plan.account:
-            raise PlanMismatch(f"Plan {run.plan_id} is for account {plan.plan.account}, not {run.account}.")
+            raise PlanMismatch(
+                f"Plan {shorten_id(run.plan_id)} is for account {plan.plan.account}, not {run.account}."
+            )
         return plan
 
 

@@ -324,7 +324,7 @@ class ApprovalWorkflow(Construct):
                 ("approvals", "outcomes", "plans", "decisions", "results", "verifications", "findings"),
             ),
             (self.requester, ("events/gate",)),
-            (self.recorder, ("approvals", "plans", "decisions")),
+            (self.recorder, ("approvals", "plans", "decisions", "findings")),
             (self.executor, ("plans", "snapshots", "decisions", "results", "findings")),
         ):
             suppress_wildcard_arns(function.role, document_reason, *arns.get_document_arns(*kinds))

@@ -82,7 +82,7 @@ def build_revert_definition(functions: WorkflowTargets) -> dict[str, Any]:
             **_build_succeed_states("NothingToRevert", "AlreadyOpen", "Opened", "Cancelled"),
             "NothingRevertible": {"Type": "Fail", "Error": "NothingRevertible", "CausePath": "$.plan.why"},
             "NothingRecorded": {"Type": "Fail", "Error": "NothingRecorded", "CausePath": "$.plan.why"},
-            **_build_failure_states(),
+            **_build_failure_states("$.error.Cause"),
         },
     }
 
@@ -130,12 +130,12 @@ def build_run_definition(
                 },
                 "PartiallyReverted",
             ),
-            **_build_succeed_states("Reverted", "AppliedNotConfirmed", "Rejected", "Cancelled", "Expired"),
+            **_build_outcome_states("Reverted", "AppliedNotConfirmed", "Rejected", "Cancelled", "Expired"),
             **{
                 name: {"Type": "Fail", "Error": name, "CausePath": "$.notification.cause"}
                 for name in ("PartiallyReverted", "NotReverted")
             },
-            **_build_failure_states(),
+            **_build_failure_states("$.notification.cause"),
         },
     }
 
@@ -370,19 +370,26 @@ def _build_succeed_states(*names: str) -> dict[str, State]:
     return {name: {"Type": "Succeed"} for name in names}
 
 
-def _build_failure_states() -> dict[str, State]:
+def _build_outcome_states(*names: str) -> dict[str, State]:
+    """End a run with only its outcome. Approvers may read the output, but cannot see the last state."""
+    output = {"ending.$": "$.notification.ending", "summary.$": "$.notification.cause"}
+    return {name: {"Type": "Pass", "Parameters": output, "End": True} for name in names}
+
+
+def _build_failure_states(cause_path: str) -> dict[str, State]:
+    """Build the states that fail an execution. `cause_path` explains a failure that was notified."""
     return {
-        "Failed": _build_fail_state("$.error"),
+        "Failed": _build_fail_state(cause_path),
         # An invalid request fails without notifying subscribers.
-        "Refused": _build_fail_state("$.error"),
+        "Refused": _build_fail_state("$.error.Cause"),
         "NotificationFailed": {
             "Type": "Fail",
             "Error": "NotificationFailed",
-            "Cause": "The execution finished, but the outcome notification could not be sent. Read the "
-            "outcome document or the steps of this execution.",
+            "Cause": "The execution finished, but the outcome notification could not be sent. To see what "
+            "happened, run `driftwarden revert show` with the plan id.",
         },
     }
 
 
-def _build_fail_state(path: str) -> State:
-    return {"Type": "Fail", "ErrorPath": f"{path}.Error", "CausePath": f"{path}.Cause"}
+def _build_fail_state(cause_path: str) -> State:
+    return {"Type": "Fail", "ErrorPath": "$.error.Error", "CausePath": cause_path}

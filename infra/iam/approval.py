@@ -107,7 +107,7 @@ def build_requester_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
 
 def build_recorder_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     """Allow the recorder to store decisions. It is the only role that can read and use task tokens."""
-    yield _allow(["s3:GetObject"], arns.get_document_arns("approvals", "plans", "decisions"))
+    yield _allow(["s3:GetObject"], arns.get_document_arns("approvals", "plans", "decisions", "findings"))
     yield _allow(["s3:PutObject"], arns.get_document_arns("decisions"))
     yield iam.PolicyStatement(
         actions=["s3:ListBucket"],

@@ -40,7 +40,6 @@ class SourceAdvice:
 
     Attributes:
         options: CLI arguments that select the source.
-        expected: What the source's expected values are called.
         left_alone: Why a revert keeps the live values that the template omits.
         omitted_value: What such a value is called.
         recreate: How to recreate a deleted resource. `{stack}` is the stack's name.
@@ -51,7 +50,6 @@ class SourceAdvice:
     """
 
     options: tuple[str, ...] = ()
-    expected: str
     left_alone: str
     omitted_value: str
     recreate: str = _REMOVE_AND_ADD
@@ -65,7 +63,6 @@ class SourceAdvice:
 
 SOURCE_ADVICE: Final = {
     SourceKind.CDKD: SourceAdvice(
-        expected="state",
         left_alone="this resource has no observed-capture baseline",
         omitted_value="AWS-authored value",  # cdkd documents this line.
         recreate="In the CDK app, run `cdkd orphan {stack}/CONSTRUCT_PATH` (the whole argument is the "
@@ -78,7 +75,6 @@ SOURCE_ADVICE: Final = {
     ),
     SourceKind.CLOUDFORMATION: SourceAdvice(
         options=("--source", SourceKind.CLOUDFORMATION.value),
-        expected="expected values",
         left_alone="the template omits some live values",
         omitted_value="undeclared value",
         account_commands=("drift",),

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import PurePosixPath
 from typing import TypeVar
 
 from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
-from driftwarden.core.finding_status import append_earlier_writers
 from driftwarden.core.model import StackRef
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.storage.store import load_history
@@ -24,12 +24,14 @@ from driftwarden.gate.documents import (
     ResourceRevertResult,
     RunOutcome,
     Verification,
+    shorten_id,
 )
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import build_already_decided_error, validate_plan
 from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference
 from driftwarden.remediation.model.hashes import compute_hash
 from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -61,7 +63,8 @@ class AuditStore:
         stored = self._get(keys.build_plan_key(ref, plan_id), PlanDocument)
         if stored is None:
             raise UnknownPlan(
-                f"There is no plan {plan_id} for stack {ref.name} in {ref.region}, or access was denied."
+                f"There is no plan {shorten_id(plan_id)} for stack {ref.name} in {ref.region}, or access "
+                f"was denied."
             )
         return validate_plan(stored, plan_id, ref)
 
@@ -82,7 +85,7 @@ class AuditStore:
         ]
         approvals = [item for item in stored if item is not None]
         if not approvals:
-            raise UnknownPlan(f"No approval is pending for plan {plan_id}. {REFERENCE_ADVICE}.")
+            raise UnknownPlan(f"No approval is pending for plan {shorten_id(plan_id)}. {REFERENCE_ADVICE}.")
         return sorted(approvals, key=lambda item: (item.number, item.requested_at), reverse=True)
 
     def expand_plan_id(self, reference: str) -> str:
@@ -108,22 +111,25 @@ class AuditStore:
             )
         return plan_ids.pop()
 
-    def get_editors(self, plan: PlanContent) -> dict[str, str]:
-        """Return who made each open edit and when, by finding id. Scanners write this, so only display it."""
+    def get_open_findings(self, plan: PlanContent) -> dict[str, FindingDetails]:
+        """Return the stack's open findings and authors, by id. Scanners write this, so only display it."""
         try:
             history = load_history(self._bucket, plan.stack_id).record
         except PublishError:
             # This must not hold up a request.
             return {}
 
-        editors = {}
+        findings = {}
         for finding in history.open_findings:
             finding_id = plan.get_finding_id(finding.logical_id, finding.path)
-            editor = f"someone unknown, before {finding.timeline.since}"
-            if who := finding.attribution.who:
-                editor = who.description
-            editors[finding_id] = append_earlier_writers(editor, finding.attribution.earlier_writers)
-        return editors
+            details = FindingDetails.from_finding(finding.to_finding(plan.stack_id))
+            findings[finding_id] = replace(
+                details,
+                id=finding_id,
+                is_author_late=finding.is_author_late,
+                is_partly_undone=finding.is_partly_undone,
+            )
+        return findings
 
     def get_ended_findings(self, plan: PlanContent) -> EndedFindings:
         """Return the findings that ended since the plan was made. Without a history, none is known."""

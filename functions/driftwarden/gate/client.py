@@ -31,6 +31,7 @@ from driftwarden.gate.documents import (
 from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope
 from driftwarden.gate.run_names import PlanReference, build_run_name
+from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.by_form.patterns import mask_text_credentials
 
@@ -85,7 +86,7 @@ class PlanRecord:
     decision: Decision | None
     outcome: RunOutcome | None
     request: RequestSummary | None = None
-    editors: Mapping[str, str] = field(default_factory=dict)
+    open_findings: Mapping[str, FindingDetails] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -238,10 +239,16 @@ class ApprovalClient:
             run = next_run
         reference.require_latest(plan.plan.stack, plan_id, number)
 
+        open_findings = audit_store.get_open_findings(plan.plan)
         if not number:
-            editors = audit_store.get_editors(plan.plan)
             return PlanRecord(
-                plan=plan, number=0, execution="", status="", decision=None, outcome=None, editors=editors
+                plan=plan,
+                number=0,
+                execution="",
+                status="",
+                decision=None,
+                outcome=None,
+                open_findings=open_findings,
             )
 
         failure = ""
@@ -256,7 +263,7 @@ class ApprovalClient:
             decision=audit_store.get_decision(plan_id, number),
             outcome=audit_store.get_outcome(plan.plan.ref, build_run_id(plan_id, number)),
             request=self._summarize(run),
-            editors=audit_store.get_editors(plan.plan),
+            open_findings=open_findings,
         )
 
     def _find_run(self, plan: PlanDocument, number: int) -> dict[str, Any]:

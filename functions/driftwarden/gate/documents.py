@@ -25,6 +25,11 @@ PLAN_ID_PATTERN: Final = r"^[0-9a-f]{64}$"
 SHORT_ID_LENGTH: Final = 12
 
 
+def shorten_id(plan_id: str) -> str:
+    """Return a plan id as people read and type it."""
+    return plan_id[:SHORT_ID_LENGTH]
+
+
 class _GateDocument(VersionedModel):
     def to_json_bytes(self) -> bytes:
         """Serialize to indented UTF-8 JSON, because approvers and auditors read these documents."""
@@ -118,6 +123,8 @@ class ResourceRevertResult(_RunDocument):
 
     logical_id: str
     type: str
+    physical_id: str = ""
+    construct_path: str = ""
     status: RevertStatus
     reason: str
     remaining: list[PlannedChange]

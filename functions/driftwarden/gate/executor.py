@@ -15,7 +15,12 @@ from driftwarden.core.errors import GateError, PlanMismatch
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.property_paths import overlaps
 from driftwarden.gate.audit_store import AuditStore
-from driftwarden.gate.documents import SHORT_ID_LENGTH, Decision, PlanDocument, ResourceRevertResult
+from driftwarden.gate.documents import (
+    Decision,
+    PlanDocument,
+    ResourceRevertResult,
+    shorten_id,
+)
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.revalidation import Revalidator
 from driftwarden.gate.rules import PlanEntry
@@ -66,7 +71,7 @@ class PlanExecutor:
             or decision.plan_id != plan.plan_id
             or decision.ref != plan.plan.ref
         ):
-            raise GateError(f"Plan {plan.plan_id} was not approved. No action was taken.")
+            raise GateError(f"Plan {shorten_id(plan.plan_id)} was not approved. No action was taken.")
 
         previous_results = self.audit_store.get_results(decision)
         approved = [
@@ -89,8 +94,8 @@ class PlanExecutor:
         current = limit_plan(full_plan, scope)
         if current.account != plan.plan.account:
             raise PlanMismatch(
-                f"Plan {plan.plan_id} is for account {plan.plan.account}, but the credentials are for "
-                f"{current.account}. No action was taken."
+                f"Plan {shorten_id(plan.plan_id)} is for account {plan.plan.account}, but the credentials "
+                f"are for {current.account}. No action was taken."
             )
 
         revalidator = Revalidator(
@@ -113,7 +118,7 @@ class PlanExecutor:
             reverter,
             settings=replace(reverter.settings, only=scan.settings.only),
             put_backs=self._load_put_backs(scan),
-            plan_id=plan.plan_id[:SHORT_ID_LENGTH],
+            plan_id=shorten_id(plan.plan_id),
         )
         # The reverter plans each resource again without `limit_plan`, so it needs the full plan to
         # compare with. The jobs select the approved items from it.
@@ -158,10 +163,13 @@ class PlanExecutor:
 
     def _build_result(self, job: RevertJob, status: RevertStatus, reason: str) -> ResourceRevertResult:
         """Build a result document with a redacted reason."""
+        entry = next(entry for entry in (job.step, job.removal) if entry)
         return ResourceRevertResult(
             **self.decision.run_fields,
             logical_id=job.logical_id,
             type=job.resource_type,
+            physical_id=entry.physical_id,
+            construct_path=entry.construct_path,
             status=status,
             reason=self.stack.redactor.redact_text(reason),
             remaining=[],

@@ -144,13 +144,15 @@ def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item:
         why = item.safeguard or item.concern or "it may replace a declared value that is not put back"
         reason = f"left out because {why}; to revert it, request the finding {finding}"
 
-    sides = item.model_dump(include={"path", "from_", "to", "severity"}, by_alias=True, exclude_unset=True)
+    names = {"path", "from_", "to", "severity", "rule", "reason", "summary"}
+    fields = item.model_dump(include=names, by_alias=True, exclude_unset=True)
     return RefusedResource(
         logical_id=entry.logical_id,
         type=entry.type,
         physical_id=entry.physical_id,
+        construct_path=entry.construct_path,
         kind=kind,
         reason=reason,
-        changes=(PlannedChange.model_validate({**sides, "reason": item.reason}),),
+        changes=(PlannedChange.model_validate(fields),),
         left_alone=(),
     )

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Final, TypeVar
 
 from driftwarden.core.answer import Answer
+from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import PlanEntry
 from driftwarden.remediation.apply.evidence import check_reverted
@@ -99,8 +100,8 @@ class Revalidator:
         for item in job.items:
             if time := self.ended.times.get((job.logical_id, item.path)):
                 return (
-                    f"the finding on {item.path or job.logical_id} ended at {time}; if the edit was made "
-                    "again, request a new revert"
+                    f"the finding on {item.path or job.logical_id} ended at {format_time(time)}; "
+                    "if the edit was made again, request a new revert"
                 )
         return ""
 

@@ -8,13 +8,14 @@ from datetime import datetime
 from typing import Any, TypeAlias
 
 from driftwarden.core.errors import AlreadyDecided, ApprovalExpired, PlanMismatch, UnknownPlan, UsageError
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.model import StackRef
 from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
     DecisionType,
     PlanDocument,
+    shorten_id,
 )
 from driftwarden.gate.run_names import PlanReference
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RemovableResource
@@ -40,12 +41,12 @@ def validate_plan(document: PlanDocument, plan_id: str, ref: StackRef) -> PlanDo
     """
     if document.plan_id != plan_id or document.plan.id != plan_id:
         raise PlanMismatch(
-            f"The content of the stored plan {plan_id} does not match its id. No action was taken. "
-            "Find out who wrote it, and request a new revert."
+            f"The content of the stored plan {shorten_id(plan_id)} does not match its id. No action was "
+            f"taken. Find out who wrote it, and request a new revert."
         )
     if document.plan.ref != ref:
         raise PlanMismatch(
-            f"Plan {plan_id} is for stack {document.plan.stack} in {document.plan.region}, "
+            f"Plan {shorten_id(plan_id)} is for stack {document.plan.stack} in {document.plan.region}, "
             f"not for {ref.name} in {ref.region}."
         )
     return document
@@ -86,8 +87,8 @@ def build_decision(
     """
     if is_expired(approval, now):
         raise ApprovalExpired(
-            f"The request for plan {approval.plan_id} expired at {approval.expires_at}; nothing was "
-            "changed. Request the revert again."
+            f"The request for plan {shorten_id(approval.plan_id)} expired at "
+            f"{format_time(approval.expires_at)}; nothing was changed. Request the revert again."
         )
 
     resources: list[str] = []
@@ -155,7 +156,7 @@ def build_already_decided_error(existing: Decision, *, delivered_now: bool = Fal
     if delivered_now:
         delivery_note = " It had not reached the waiting run and has now been delivered."
     return AlreadyDecided(
-        f"Plan {existing.plan_id} was already decided: {existing.decision}{actor} at {existing.decided_at} "
-        f"({existing.execution}). That decision stands.{delivery_note} For another one, "
-        f"request the revert again."
+        f"Plan {shorten_id(existing.plan_id)} was already decided: {existing.decision}{actor} at "
+        f"{format_time(existing.decided_at)} ({existing.execution}). That decision stands.{delivery_note} "
+        "For another one, request the revert again."
     )

@@ -12,11 +12,11 @@ from dataclasses import dataclass
 from typing import Final
 
 from driftwarden.core.errors import UnknownPlan
-from driftwarden.gate.documents import SHORT_ID_LENGTH
+from driftwarden.gate.documents import SHORT_ID_LENGTH, shorten_id
 
 REFERENCE_ADVICE: Final = (
     f"Give the name of the waiting execution, or at least the first {SHORT_ID_LENGTH} characters of the plan "
-    "id in the notification"
+    "id. The notification has it, and so does `driftwarden revert list`"
 )
 
 _MAX_NAME_LENGTH: Final = 80
@@ -72,5 +72,5 @@ class PlanReference:
         if self.number is not None and not self.matches(stack, plan_id, number):
             raise UnknownPlan(
                 f"{self.text} is not the name of the latest request for its plan; nothing was changed. "
-                f"That request is for stack {stack}, and has the plan id {plan_id[:SHORT_ID_LENGTH]}."
+                f"That request is for stack {stack}, and has the plan id {shorten_id(plan_id)}."
             )

@@ -11,7 +11,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.plan import PlanContent, PlanScope
-from driftwarden.reports.display import format_suppression
+from driftwarden.reports.description import describe_suppression
 from driftwarden.scan.evaluate.evaluation import apply_selection
 from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.stack import StackScanDetails
@@ -26,7 +26,7 @@ def resolve_findings(ids: Sequence[str], scan: StackScanDetails) -> PlanScope:
     paths: dict[str, tuple[str, ...]] = {}
     for finding in select_findings(ids, scan.report.findings):
         if finding.suppression:
-            cause = format_suppression(finding.suppression)
+            cause = describe_suppression(finding.suppression)
             raise UsageError(f"The finding {finding.id} is not reverted, because it is {cause}.")
         paths[finding.logical_id] = (*paths.get(finding.logical_id, ()), format_path(finding.path))
     return PlanScope(paths=paths)

@@ -15,7 +15,7 @@ from tests.support.gate.harness import GateHarness, get_id
 from tests.support.paths import ROOT
 
 SSH = 'SecurityGroupIngress."tcp:22:198.51.100.7/32"'
-ID_OR_TIME = re.compile(r"(?<=finding )[\w-]+|\d{4}-[\d-]+T[\d:]+Z")
+TIME = re.compile(r"\d{4}-[\d-]+ [\d:]+ UTC")
 STATE_KEY = "cdkd/Shop/us-east-1/state.json"
 
 
@@ -86,4 +86,4 @@ def test_request_that_reopens_access_is_delivered_as_the_guide_shows(gate: GateH
     )
     assert "REOPENS ACCESS" in subject
     assert text.startswith("REOPENS ACCESS")
-    assert ID_OR_TIME.sub("", delivered.replace("(cdkd)", "(cloudformation)")) in ID_OR_TIME.sub("", guide)
+    assert TIME.sub("", delivered.replace("(cdkd)", "(cloudformation)")) in TIME.sub("", guide)

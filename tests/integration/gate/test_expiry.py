@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.errors import PublishError
+from driftwarden.core.errors import ApprovalExpired, PublishError
 from tests.support.gate.actions import edit_and_scan, get_tags, open_request
 from tests.support.gate.harness import GateHarness, get_id
 
@@ -30,7 +30,21 @@ def test_late_approval_changes_nothing(gate: GateHarness, later: str) -> None:
         edit_and_scan(gate, 120, "Orders")
         edit_and_scan(gate, 120, "Orders")
     assert gate.remind(plan) == {"reminded": False}
+    with pytest.raises(ApprovalExpired, match="all of its findings have ended"):
+        gate.decide(plan)
+    assert gate.decide(plan, "reject", by="d-2")["decision"] == "reject"
+
+
+@pytest.mark.parametrize("is_edited_again", [False, True])
+def test_findings_that_end_after_the_approval_are_left_alone(
+    gate: GateHarness, is_edited_again: bool
+) -> None:
+    edit_and_scan(gate, 120, "Orders")
+    plan = open_request(gate, findings=[get_id("Orders")])
     gate.decide(plan)
+    edit_and_scan(gate, 30, "Orders")
+    if is_edited_again:
+        edit_and_scan(gate, 120, "Orders")
     ending, message = finish(gate, plan)
     assert (ending, gate.calls.writes) == ("expired", [])
     assert "the finding on VisibilityTimeout ended at" in message

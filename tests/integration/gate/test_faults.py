@@ -120,7 +120,7 @@ class TestDecision:
         gate.drift()
         plan = gate.plan()
         gate.request_approval(plan, requested_at=LONG_AGO)
-        with pytest.raises(ApprovalExpired, match="expired at 2020-01-01T01:00:00Z"):
+        with pytest.raises(ApprovalExpired, match="expired at 2020-01-01 01:00 UTC"):
             gate.decide(plan)
         assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
 
@@ -291,10 +291,7 @@ class TestOutcome:
         gate.harness.alerts()
         assert gate.notify(plan, "expired")["ending"] == "expired"
         (notification,) = gate.harness.alerts()
-        assert (
-            notification["Subject"]
-            == "WARNING [revert] Shop 123456789012 us-east-1: expired, nothing was changed"
-        )
+        assert notification["Subject"] == "INFO [revert] Shop us-east-1: expired, nothing was changed"
 
 
 def _is_final_result_write(operation: str, arguments: dict[str, Any]) -> bool:

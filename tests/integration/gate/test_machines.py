@@ -178,6 +178,7 @@ class TestRuns:
         script.decision = response
         ended, states = script.run()
         assert (states[-2:], ended["status"]) == ([previous_state, last], status)
+        assert list(json.loads(ended["output"])) == ["ending", "summary"]
         assert ("execute" in script.interpreter.calls) is (response == "approve")
 
     @pytest.mark.parametrize(
@@ -200,6 +201,7 @@ class TestRuns:
         script.responses["notifyOutcome"][0]["ending"] = ending
         ended, states = script.run()
         assert (ended["status"], states[-1]) == ("SUCCEEDED", state)
+        assert json.loads(ended["output"]) == {"ending": ending, "summary": "Orders: failed: s3://o"}
 
     def test_lock_is_reported_once_and_retried(self, script: ScriptedFunctions) -> None:
         lock_errors = [errors.LockHeld("locked by deploy")] * 4
@@ -216,6 +218,7 @@ class TestRuns:
         script.responses["execute"] = [errors.LockHeld("locked by deploy")]
         ended, states = script.run()
         assert (states[-2:], ended["error"]) == (["NotifyFailed", "Failed"], "LockHeld")
+        assert (ended["status"], ended["cause"]) == ("FAILED", "Orders: failed: s3://o")
 
     def test_deadline_error_is_retried(self, script: ScriptedFunctions) -> None:
         script.responses["execute"] = [*[errors.DeadlineExceededError("later")] * 9, {"results": {}}]
@@ -273,7 +276,12 @@ class TestFourEyes:
         ended, states = four_eyes_script.run()
         assert ended["status"] == "SUCCEEDED"
         assert states[3:6] == ["CheckDecision", "Identify", "Execute"]
-        assert json.loads(ended["output"])["identity"] == {"requester": "arn:ann", "approver": "arn:bob"}
+        history = four_eyes_script.interpreter.client.get_execution_history(
+            executionArn=ended["executionArn"]
+        )
+        entered = [event.get("stateEnteredEventDetails", {}) for event in history["events"]]
+        (execute,) = (state for state in entered if state.get("name") == "Execute")
+        assert json.loads(execute["input"])["identity"] == {"requester": "arn:ann", "approver": "arn:bob"}
 
     @pytest.mark.parametrize(
         "error", [errors.NotAllowed, errors.IdentityUnknown, errors.UnverifiedInvocationError]
@@ -354,7 +362,7 @@ class TestWithRealHandlers:
         interpreter.wait_until(lambda: gate.list_documents("approvals"))
         review = json.loads(interpreter.client.describe_execution(executionArn=run)["input"])["review"]
         change = {"path": "VisibilityTimeout", "from": 120, "to": 30}
-        rating = {"id": get_id("Orders"), "severity": "medium", "drift": "behaviour may differ"}
+        rating = {"id": get_id("Orders"), "severity": "medium"}
         assert review["resources"][0]["changes"] == [change | rating]
         interpreter.start("decide", review["decisions"]["approve"])
         assert interpreter.wait_for_end(run)["status"] == "SUCCEEDED"

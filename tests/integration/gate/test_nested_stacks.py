@@ -87,7 +87,7 @@ def test_unrevertible_parent_names_its_nested_stacks(nested: GateHarness) -> Non
     nested.harness.sqs.delete_queue(QueueUrl=nested.queues["Returns"])
     del nested.queues["Orders"]
     nested.record()
-    assert re.search(f"Returns .*{NESTED}", nested.plan()["why"])
+    assert re.search(f"Returns: .*{NESTED}", nested.plan()["why"])
 
 
 def test_outcome_of_the_parent_names_drifted_and_unreadable_nested_stacks(nested: GateHarness) -> None:
@@ -100,7 +100,7 @@ def test_outcome_of_the_parent_names_drifted_and_unreadable_nested_stacks(nested
     nested.verify(plan)
     assert NESTED in nested.notify(plan)["cause"]
     (outcome,) = (alert for alert in nested.harness.alerts() if "nestedStacks" in alert["Message"])
-    assert outcome["Subject"].endswith("reverted, 2 nested stack(s) not reverted")
+    assert outcome["Subject"].endswith("reverted, 2 nested stacks not reverted")
     unreadable, drifted = json.loads(outcome["Message"])["nestedStacks"]
     assert (unreadable["stack"], nested.plan(**drifted)["resources"]) == ("Shop~Bad", 1)
 

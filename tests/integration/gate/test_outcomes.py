@@ -43,7 +43,7 @@ def run_revert(gate: GateHarness, **request: Any) -> tuple[str, dict[str, Any]]:
 def test_outcome_lists_unapproved_drift_with_severity(gate: GateHarness) -> None:
     add_public_policy(gate)
     subject, outcome = run_revert(gate)
-    assert subject == "CRITICAL [revert] Shop 123456789012 us-east-1: 1 finding left out, the rest reverted"
+    assert subject == "CRITICAL [revert] Shop us-east-1: 1 finding left out, the rest reverted"
     assert [(entry["logicalId"], entry["severity"]) for entry in outcome["stillDrifted"]] == [
         ("Returns", "critical")
     ]
@@ -52,7 +52,7 @@ def test_outcome_lists_unapproved_drift_with_severity(gate: GateHarness) -> None
 def test_successful_revert_is_not_announced_with_the_severity_of_another_finding(gate: GateHarness) -> None:
     add_public_policy(gate)
     subject, outcome = run_revert(gate, findings=[get_id("Orders")])
-    assert subject == "INFO [revert] Shop 123456789012 us-east-1: reverted, 1 other finding open"
+    assert subject == "INFO [revert] Shop us-east-1: reverted, 1 other finding open"
     assert [entry["severity"] for entry in outcome["stillDrifted"]] == ["critical"]
 
 
@@ -123,7 +123,7 @@ def test_request_subject_starts_with_the_highest_severity(gate: GateHarness) -> 
     add_public_policy(gate)
     gate.request_approval(gate.plan(removals=True))
     (request,) = gate.harness.alerts()
-    assert request["Subject"] == "CRITICAL [revert] Shop 123456789012 us-east-1: 2 resources to approve"
+    assert request["Subject"] == "CRITICAL [revert] Shop us-east-1: 2 resources to approve"
 
 
 @pytest.mark.parametrize(

@@ -102,10 +102,7 @@ class TestCancellation:
         assert gate.calls.tokens == ["token-1"]
         assert gate.notify(plan, "cancelled")["ending"] == "cancelled"
         (notification,) = gate.harness.alerts()
-        assert (
-            notification["Subject"]
-            == "INFO [revert] Shop 123456789012 us-east-1: cancelled, nothing was changed"
-        )
+        assert notification["Subject"] == "INFO [revert] Shop us-east-1: cancelled, nothing was changed"
 
     def test_late_cancellation_reports_existing_decision(
         self, gate: GateHarness, plan: dict[str, Any]
@@ -180,7 +177,7 @@ class TestNotifications:
             "removals": False,
             "reason": "undo",
         }
-        assert "Orders: changedSincePlanned: changed since approval" in response["cause"]
+        assert "Orders: left alone: changed since approval" in response["cause"]
         assert response["outcome"] in response["cause"]
         assert "Returns" not in response["cause"]
 
@@ -242,7 +239,7 @@ class TestEmptyPlan:
         gate.harness.sqs.delete_queue(QueueUrl=gate.queues["Orders"])
         response = gate.plan()
         assert response["outcome"] == "nothingRevertible"
-        assert "Orders (deleted): " in response["why"]
+        assert "Orders: the resource was deleted" in response["why"]
 
     def test_empty_state_is_not_reported_as_clean(self, gate: GateHarness) -> None:
         gate.queues.clear()

@@ -117,7 +117,9 @@ class TestFindings:
     ) -> None:
         edit_and_scan(gate, 120)
         approve_and_execute(gate)
-        with pytest.raises(UsageError, match=r"no longer open. It was reverted at 20\S+: a revert restored"):
+        with pytest.raises(
+            UsageError, match=r"no longer open. It was reverted at 20\S+ \S+ UTC: a revert restored"
+        ):
             gate.plan(findings=[get_id("Orders")])
         gate.drift(seconds=90)
         assert gate.plan(findings=[get_id("Orders")])["outcome"] == "planned"
@@ -165,7 +167,7 @@ class TestFindings:
         drifted_gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(history))
         drifted_gate.calls.recorded.clear()
         after = drifted_gate.plan(findings=[get_id("Orders")])
-        assert after["review"].pop("editedBy") == {get_id("Orders"): "zoe: E at T, console [exact]"}
+        assert after["review"].pop("editedBy") == {get_id("Orders"): "By zoe, T, with E."}
         assert after["review"] == before["review"]
         read = {
             p["Key"].split("/")[0] for _, p in drifted_gate.calls.recorded if p.get("Bucket") == "reports"
@@ -301,11 +303,11 @@ class TestCommands:
         monkeypatch.setattr("sys.stdin", SimpleNamespace(isatty=lambda: True, readline=lambda: answer))
         shown = invoke("revert", "approve", plan["planId"][:12], "--reason", "fine").out.partition("[y/N]")[0]
         for part in (
-            "by: ann",
-            "Reason: undo",
-            "Deadline: 2025-01-31T09:15:00Z",
+            "by ann",
+            '(self-reported): "undo"',
+            "Deadline: 2025-01-31 09:15 UTC",
             "120 -> 30",
-            "edited by zoe",
+            "By zoe",
         ):
             assert part in shown
         assert [given["planId"] for given in self.sent] == ([plan["planId"]] if answer == "y" else [])
@@ -317,6 +319,15 @@ class TestCommands:
         assert f"{plan['planId'][:12]}  expired  Shop" in invoke("revert", "list").out
         assert "all of its findings have ended" in invoke("revert", "show", plan["planId"]).out
 
+    @pytest.mark.parametrize("verb", ["approve", "reject", "cancel"])
+    def test_finding_id_is_answered_with_its_open_plan(self, drifted_gate: GateHarness, verb: str) -> None:
+        plan = open_request(drifted_gate, findings=[get_id("Orders")])
+        for name in ("Orders", "Returns"):
+            result = invoke("revert", verb, get_id(name), "--reason", "fine")
+            assert (result.status, self.sent) == (1, [])
+            assert "driftwarden revert list" in result.err
+            assert (f"Plan {plan['planId'][:12]} is open" in result.err) is (name == "Orders")
+
     def test_list_has_open_and_past_requests(self, drifted_gate: GateHarness) -> None:
         waiting = open_request(drifted_gate, findings=[get_id("Orders")])
         past = drifted_gate.plan(removals=True)
@@ -324,9 +335,10 @@ class TestCommands:
         drifted_gate.states.end(f"{RUN}:{past['name']}", "SUCCEEDED")
         drifted_gate.states.start(f"{RUN}:forged", {"review": 1})
         assert invoke("revert", "list").out.splitlines()[::2] == [
-            f"{waiting['planId'][:12]}  open until 2025-01-31T09:15:00Z  Shop (123456789012 us-east-1): "
+            f"{waiting['planId'][:12]}  open until 2025-01-31 09:15 UTC  Shop (123456789012 us-east-1): "
             "1 finding",
-            f"{past['planId'][:12]}  expired  Shop (123456789012 us-east-1): all drift, with removals",
+            f"{past['planId'][:12]}  expired  Shop (123456789012 us-east-1): "
+            "the whole stack, including undeclared values",
         ]
 
 
@@ -337,11 +349,17 @@ class TestNotification:
         text = get_last_email(drifted_gate)[1]
         assert len(text.splitlines()) <= 17
         guide = (ROOT / "docs/guides/revert.md").read_text()
-        assert [line for line in text.splitlines() if line[:11] not in guide] == []
+        assert [line for line in text.splitlines() if line[:10] not in guide] == []
         assert text.count('{"planId"') == 2
         assert find_input(text, "approve")["planId"] == plan["planId"][:12]
-        for part in ("by: ann", "Reason: undo", "1 approval by", "DelaySeconds: 7 -> ", "edited by zoe"):
+        for part in ("by ann", '(self-reported): "undo"', "1 approval by", "DelaySeconds: 7 -> ", "By zoe"):
             assert part in text
+
+    def test_request_says_what_stays_open_of_the_same_edit(self, gate: GateHarness) -> None:
+        gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"note": "a", "remark": "b"})
+        edit_and_scan(gate, 120)
+        open_request(gate, findings=[get_id("Orders", "Tags.note")])
+        assert "STAYS OPEN: Tags.remark\n" in get_last_email(gate)[1]
 
     def test_request_goes_to_chat(self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("CHAT_TOPIC_ARN", gate.harness.topic)

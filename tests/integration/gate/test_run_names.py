@@ -99,5 +99,5 @@ def test_review_shows_a_removal_as_one(gate: GateHarness) -> None:
     policy = json.dumps({"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage"}]})
     gate.harness.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes={"Policy": policy})
     review = open_request(gate, removals=True)["review"]
-    assert [item["to"] for entry in review["removals"] for item in entry["items"]] == ["(removed)"]
+    assert [item["to"] for entry in review["removals"] for item in entry["items"]] == ["(not set)"]
     assert [item["to"] for entry in review["resources"] for item in entry["changes"]] == [30]

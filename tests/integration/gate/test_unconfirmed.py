@@ -45,7 +45,7 @@ def scan(request: pytest.FixtureRequest, gate: GateHarness, monkeypatch: pytest.
 
 def test_later_scan_confirms_the_revert(gate: GateHarness, scan: Any) -> None:
     assert approve_and_execute(gate) == UNCONFIRMED
-    assert "INFO [revert] Shop 123456789012 us-east-1: applied, not yet confirmed" in {
+    assert "INFO [revert] Shop us-east-1: applied, not yet confirmed" in {
         alert["Subject"] for alert in gate.harness.alerts()
     }
     assert scan() == []
@@ -125,6 +125,6 @@ def test_request_and_outcome_give_the_follow_up_once(
     gate.drift()
     assert approve_and_execute(gate)["ending"] == "reverted"
     request, outcome = gate.harness.alerts()
-    assert outcome["Subject"] == "WARNING [revert] Shop 123456789012 us-east-1: reverted, 1 step to take"
+    assert outcome["Subject"] == "MEDIUM [revert] Shop us-east-1: reverted, 1 step to take"
     step = "restart the consumers: aws restart --region us-east-1"
     assert request["Message"].count(step) == outcome["Message"].count(step) == 1

@@ -49,7 +49,12 @@ def test_a_plan_is_stored_under_the_hash_of_its_content(gate: GateHarness) -> No
     assert stored["planId"] == response["planId"]
     assert [r["logicalId"] for r in stored["plan"]["resources"]] == ["Orders", "Returns"]
     change = {"path": "VisibilityTimeout", "from": 120, "to": 30}
-    rating = {"severity": "medium", "reason": "behaviour may differ"}
+    rating = {
+        "severity": "medium",
+        "reason": "behaviour may differ",
+        "rule": "G5",
+        "summary": "VisibilityTimeout changed from 30 to 120",
+    }
     assert stored["plan"]["resources"][0]["changes"] == [change | rating]
 
 
@@ -97,7 +102,7 @@ def test_full_approval_reverts_verifies_and_notifies(gate: GateHarness) -> None:
     assert gate.verify(plan) == {"inSync": 2}
     assert gate.notify(plan)["ending"] == "reverted"
     (notification,) = gate.harness.alerts()
-    assert notification["Subject"] == "INFO [revert] Shop 123456789012 us-east-1: reverted"
+    assert notification["Subject"] == "INFO [revert] Shop us-east-1: reverted"
 
 
 def test_request_for_one_finding_touches_no_other_resource(gate: GateHarness) -> None:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.finding_status import ChangeActor
+from driftwarden.core.model import Severity, SeverityLevel
 from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
@@ -18,6 +19,7 @@ from driftwarden.gate.messages.notification import NotificationLinks
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.reports.description import FindingDetails, ResourceName
 from driftwarden.reports.storage.location import ReportLocation
 from tests.support.gate.plans import EXECUTION, NOW, make_resource
 
@@ -71,6 +73,28 @@ def make_document(*entries: dict[str, Any], **fields: Any) -> PlanDocument:
     return build_plan_document(make_plan(*entries, **fields), now=NOW)
 
 
+def make_open_findings(
+    plan: PlanContent, name: str, *paths: str, person: str = "eve", rule: str = ""
+) -> dict[str, FindingDetails]:
+    """Return the history of one high edit of a resource."""
+    who = ChangeActor(
+        person=person, tool="console", event="Put", time="2025-01-31T08:00:00Z", certainty="operation", url=""
+    )
+    severity = Severity(level=SeverityLevel.HIGH, rule=rule, reason="from the history")
+    findings = {}
+    for path in paths:
+        key = plan.get_finding_id(name, path)
+        findings[key] = FindingDetails(
+            id=key,
+            resource=ResourceName(name),
+            path=path,
+            severity=severity,
+            summary="from the history",
+            who=who,
+        )
+    return findings
+
+
 def make_request(**fields: Any) -> ApprovalRequest:
     defaults = {
         "task_token": "token",
@@ -122,6 +146,7 @@ def make_drift(finding_id: str = "f1") -> RemainingDrift:
         path="Policy",
         severity=SeverityLevel.HIGH,
         reason="public",
+        summary="the queue is public",
         live="*",
         id=finding_id,
     )

@@ -75,7 +75,7 @@ def test_revert_lists_unselected_drift_with_severity(run: CliRunner) -> None:
     url = create_queue("orders", VisibilityTimeout="77", DelaySeconds="9")
     put_state("Shop", {"Queue": build_queue_state(url, VisibilityTimeout=60, DelaySeconds=1)})
     result = run("drift", "Shop", "--revert", "--yes", "--only", "Queue:VisibilityTimeout")
-    assert "Still drifted (1):\n  [MEDIUM] Queue DelaySeconds" in result.out
+    assert "Still drifted (1):\n  MEDIUM  DelaySeconds" in result.out
 
 
 def test_accept_records_live_value(run: CliRunner) -> None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from unittest.mock import Mock, patch
-
 import pytest
 
 from driftwarden.core.errors import AlreadyDecided, GateError, UnknownPlan
@@ -113,24 +111,3 @@ def test_malformed_vote_is_not_counted(bucket: MemoryBucket, store: AuditStore) 
     store.put_vote(LATE)
     bucket.objects[build_vote_key(PLAN_ID, 1, "forged")] = b"{}"
     assert store.list_votes(PLAN_ID, 1) == [LATE]
-
-
-@table(
-    "who, earlier, text",
-    {
-        "known": (Mock(description="ann"), (), "ann"),
-        "unknown": (None, (), "someone unknown, before noon"),
-        "earlier writer": (Mock(description="ann"), ("role Admin",), "ann; earlier writer: role Admin"),
-    },
-)
-def test_editors(store: AuditStore, who: object, earlier: tuple[str, ...], text: str) -> None:
-    with patch("driftwarden.gate.audit_store.load_history") as load:
-        load.return_value.record.open_findings = [
-            Mock(
-                logical_id="Orders",
-                path="A",
-                attribution=Mock(who=who, earlier_writers=earlier),
-                timeline=Mock(since="noon"),
-            )
-        ]
-        assert list(store.get_editors(PLAN.plan).values()) == [text]

@@ -15,6 +15,7 @@ from driftwarden.gate.messages.outcome import build_outcome_notification
 from driftwarden.gate.messages.size import MAX_BYTES
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.remediation.model.status import RevertStatus
+from tests.support.gate.builders import make_open_findings
 from tests.support.gate.plans import EXECUTION, NOW, make_refusal, make_resource
 
 Make = Callable[..., Any]
@@ -52,12 +53,12 @@ class TestApprovalNotification:
         text = build_approval_notification(approval(), plan, links, {}).text
         for part in (
             "Shop (cdkd), eu-central-1, account 111122223333",
-            "Requested by: arn:aws:iam::111122223333:user/ann (self-reported)",
-            "Reason: undo",
-            "Needs 1 approval by 2025-02-01T08:15:00Z",
-            "Orders (AWS::SQS::Queue, https://sqs/orders)",
+            'by arn:aws:iam::111122223333:user/ann (self-reported): "undo"',
+            "Needs 1 approval by 2025-02-01 08:15 UTC",
+            "Orders (AWS::SQS::Queue orders)",
             "VisibilityTimeout: 120 -> 30",
-            "Events (AWS::SNS::Topic), deleted: the resource was deleted",
+            "NOT REVERTED: Events (AWS::SNS::Topic",
+            "): the resource was deleted",
             json.dumps({"planId": plan.plan_id[:12], "decision": "approve", "reason": "Reviewed the plan"}),
             f"#/statemachines/view/{links.decide}",
             links.document.console_url,
@@ -100,13 +101,13 @@ class TestApprovalNotification:
         step = make_resource("Orders", changes=[change], warnings=warnings, kept=["P"], preserved=["T"])
         refused = make_refusal("Orders", kind="notCompared")
         plan = content(resources=[step], refused=[refused], scope={"paths": {"Orders": ["Rules"]}})
-        editors = {(finding := plan.get_finding_id("Orders", "Rules")): "zoe\nand more"}
+        findings = make_open_findings(plan, "Orders", "Rules", "Others", person="zoe\nand more")
         text = build_approval_notification(
-            approval(), build_plan_document(plan, now=NOW), links, editors
+            approval(), build_plan_document(plan, now=NOW), links, findings
         ).text
         assert len(text.splitlines()) <= 20
         assert all(warning in text for warning in warnings)
-        assert f"Ends HIGH finding {finding}. Until then: requests no longer" in text
+        assert "Requests no longer require authorization." in text
 
     def test_task_token_is_excluded(
         self, approval: Make, plan: PlanDocument, links: NotificationLinks

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 import pytest
 
-from driftwarden.gate.documents import PlanDocument
+from driftwarden.gate.documents import PlanDocument, RunStatus
 from driftwarden.gate.messages.approval import build_approval_notification
 from driftwarden.gate.messages.notification import build_rejected_invocation_notification
 from driftwarden.gate.messages.outcome import build_outcome_notification
 from driftwarden.gate.messages.outcome_text import render_cause, render_outcome_text
 from driftwarden.notifications.alert.message import Alert
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from tests.support.gate.builders import (
     LINKS,
@@ -20,6 +22,7 @@ from tests.support.gate.builders import (
     make_decision,
     make_document,
     make_drift,
+    make_open_findings,
     make_outcome,
     make_removal,
     make_request,
@@ -39,8 +42,8 @@ ONE_FINDING = {"paths": {"Orders": ["DelaySeconds"]}}
 
 
 def render_request(plan: PlanDocument) -> str:
-    editors = {plan.plan.get_finding_id("Edited", "DelaySeconds"): "eve"}
-    notification = build_approval_notification(make_request(), plan, LINKS, editors)
+    findings = make_open_findings(plan.plan, "Edited", "DelaySeconds")
+    notification = build_approval_notification(make_request(), plan, LINKS, findings)
     return f"{notification.subject}\n{notification.text}"
 
 
@@ -52,7 +55,7 @@ def build_outcome(**fields: Any) -> Alert:
     "plan, text",
     {
         "severity of the plan": (make_document(make_step(), severity="high"), "HIGH [revert]"),
-        "severity of an item": (make_document(make_step(severity="high")), "Ends HIGH finding"),
+        "severity of an item": (make_document(make_step(severity="high")), "\n  HIGH"),
         "reopens access, in the subject": (
             make_document(make_step(reopens_access=True)),
             "REOPENS ACCESS, 1",
@@ -65,16 +68,22 @@ def build_outcome(**fields: Any) -> Alert:
             make_document(make_step(reopens_access=True, concern="port 22")),
             "REOPENS ACCESS: port 22",
         ),
-        "editor": (make_document(make_step("Edited")), "edited by eve"),
+        "editor": (make_document(make_step("Edited")), "Probably by eve"),
+        "member account": (make_document(make_step(), account="999999999999"), "Shop 999999999999 eu"),
+        "path that has the value": (
+            make_document(make_removal(path="Groups.hand")),
+            "Groups.hand: will be removed",
+        ),
+        "number as text": (make_document(make_step(to="10")), "9 -> 10"),
         "details": (make_document(make_step(details=["adds s3:*"])), "adds s3:*"),
         "removal": (make_document(make_removal()), "(UntagQueue)"),
-        "many changes": (make_document(make_resource("Orders", changes=[make_change()] * 12)), "and 2 more"),
+        "many changes": (make_document(make_resource("Orders", changes=[make_change()] * 22)), "and 2 more"),
         "value that stays": (make_document(make_resource("Orders", kept=["Policy"])), "Not changed"),
-        "construct": (make_document(scope={"constructPath": "Shop/Api"}), "all drift in Shop/Api"),
-        "all removals": (make_document(scope={"removals": True}), "with removals"),
+        "construct": (make_document(scope={"constructPath": "Shop/Api"}), "the construct Shop/Api"),
+        "all removals": (make_document(scope={"removals": True}), "including undeclared values"),
         "refused finding": (
             make_document(make_refusal("Events", changes=[make_change(), make_change("A", severity="low")])),
-            "A: [LOW]",
+            "LOW (A)",
         ),
     },
 )
@@ -86,7 +95,7 @@ def test_request_has_a_text_only_with_its_fact(plan: PlanDocument, text: str) ->
 @table(
     "plan, text",
     {
-        "rating of a snapshot value": (make_document(make_step(reason=SNAPSHOT_LABEL)), "Until then"),
+        "rating of a snapshot value": (make_document(make_step(reason=SNAPSHOT_LABEL)), SNAPSHOT_LABEL[1:]),
         "value that is removed": (
             make_document(make_resource("Orders", leftAlone=["Tags.by"]), make_removal()),
             "Not changed",
@@ -99,6 +108,36 @@ def test_request_has_a_text_only_with_its_fact(plan: PlanDocument, text: str) ->
 )
 def test_request_leaves_out(plan: PlanDocument, text: str) -> None:
     assert text not in render_request(plan)
+
+
+@pytest.mark.parametrize(
+    ("other", "ending"),
+    [
+        ({"rule": "P"}, ["  This undoes only a part of the edit. STAYS OPEN: C, D"]),
+        ({"rule": "P", "person": "joe"}, []),
+        ({"rule": "Q"}, []),
+    ],
+)
+def test_one_edit_is_one_entry_that_says_what_stays_open(other: dict[str, str], ending: list[str]) -> None:
+    edit: dict[str, Any] = {
+        "severity": "high",
+        "rule": "P",
+        "reason": "it is public: anyone reads",
+        "summary": "it is public",
+    }
+    step = make_step(path="A", **edit) | {"constructPath": "Shop/Api/Queue/Resource"}
+    plan = make_document(step, make_removal(path="B", **edit))
+    findings = make_open_findings(plan.plan, "Orders", "A", "B", rule="P")
+    findings |= make_open_findings(plan.plan, "Orders", "C", "D", **other)
+    text = build_approval_notification(make_request(), plan, LINKS, findings).text
+    assert text.split("\n\n")[1].splitlines()[1:] == [
+        "  HIGH  it is public",
+        "  Api/Queue (AWS::SQS::Queue orders)",
+        "    A: 9 -> 1",
+        '    B: "hand" -> (not set) (UntagQueue)',
+        "  Anyone reads. Probably by eve, 2025-01-31 08:00 UTC, with Put.",
+        *ending,
+    ]
 
 
 @pytest.mark.parametrize(("severity", "is_first"), [("critical", True), ("low", False)])
@@ -136,8 +175,8 @@ def test_warnings_share_a_line(scope: Any, count: int, is_joined: bool) -> None:
             "2 other findings open",
         ),
         "failed with drift": ({"verification": DRIFTED, "ending": "failed"}, "HIGH", "2 still drifted"),
-        "nested stack": ({"verification": NESTED}, "WARNING", "1 nested stack"),
-        "follow-up": ({"results": FOLLOW_UP}, "WARNING", "1 step to take"),
+        "nested stack": ({"verification": NESTED}, "MEDIUM", "1 nested stack"),
+        "follow-up": ({"results": FOLLOW_UP}, "MEDIUM", "1 step to take"),
         "failed with a follow-up": ({"results": FOLLOW_UP, "ending": "failed"}, "ERROR", "1 step to take"),
     },
 )
@@ -159,7 +198,11 @@ def test_outcome_subject(fields: dict[str, Any], level: str, summary: str) -> No
         ),
         "not verified": ({"verification": UNREAD}, "NOT VERIFIED"),
         "not verified, without results": ({"verification": UNREAD, "results": []}, "Orders: throttled"),
-        "request": ({"requested_by": "joe", "reason": "incident"}, "Requested by: joe (incident)"),
+        "request": (
+            {"requested_by": "joe", "reason": "incident"},
+            'Requested by joe (self-reported): "incident"',
+        ),
+        "no name": ({"requested_by": None}, 'Requested: "undo"'),
         "verified requester": ({"requester": "user/ann"}, "CloudTrail: user/ann"),
         "verified approver": ({"approver": "user/bob"}, "CloudTrail: user/bob"),
         "approver": ({"decision": make_decision(decided_by="joe")}, "by joe"),
@@ -210,23 +253,47 @@ def test_retry_requests_only_the_rest_of_the_scope(fields: dict[str, Any], expec
     assert retry.get("input") == expected
 
 
+ENDINGS = {
+    "reverted": "All approved changes were reverted and verified by a rescan.",
+    "appliedNotConfirmed": "All approved changes were applied, but some are not yet confirmed.",
+    "partiallyReverted": "Some approved changes could not be reverted or verified.",
+    "rejected": "The revert was rejected. Nothing was changed.",
+    "expired": "The request expired. Nothing was changed.",
+    "cancelled": "The request was cancelled. Nothing was changed.",
+    "stopped": "The execution was stopped.",
+    "failed": "The revert failed.",
+}
+
+
+@pytest.mark.parametrize("ending", list(RunStatus))
+def test_run_without_results_says_how_it_ended(ending: RunStatus) -> None:
+    outcome = make_outcome(ending=ending, results=[], verification=None)
+    assert render_cause(outcome, "s3://outcome") == f"{ENDINGS[ending]} Details: s3://outcome"
+
+
 @table(
-    "fields, start",
+    "fields, text",
     {
-        "reverted": ({}, "All approved changes were reverted and verified. Details"),
         "failed": ({"results": FAILED}, "Orders: failed: denied. Details"),
-        "unread": ({"verification": UNREAD}, "Orders: unverified: throttled. Details"),
-        "no rescan": ({"verification": None}, "the revert could not be verified. Details"),
-        "error before any write": (
-            {"verification": None, "results": [], "error": "locked"},
-            "locked. Details",
+        "unread": ({"verification": UNREAD}, "Orders: not verified: throttled. Details"),
+        "no rescan": ({"verification": None}, "The rescan did not finish. Details"),
+        "error": ({"results": FAILED, "error": "Locked."}, "Locked. Orders: failed"),
+        "follow-up": ({"results": FOLLOW_UP}, "Not in effect until you take this step: reboot"),
+        "drift": (
+            {"verification": DRIFTED},
+            "Still drifted: 2 findings. The most severe is HIGH: the queue is public (Orders).",
         ),
-        "drift": ({"verification": DRIFTED, "error": "locked"}, "locked. 2 still drifted"),
-        "nested stack": ({"verification": NESTED, "error": "locked"}, "locked. These nested stacks"),
+        "nested stack": ({"verification": NESTED}, "These nested stacks"),
     },
 )
-def test_cause_of_the_execution(fields: dict[str, Any], start: str) -> None:
-    assert render_cause(make_outcome(**fields), "s3://outcome").startswith(start)
+def test_problems_follow_the_ending(fields: dict[str, Any], text: str) -> None:
+    cause = render_cause(make_outcome(ending="failed", **fields), "s3://outcome")
+    assert cause.startswith(f"The revert failed. {text}")
+
+
+@pytest.mark.parametrize("status", list(RevertStatus))
+def test_result_is_in_plain_words(status: RevertStatus) -> None:
+    assert re.search(r"Queue\): [a-z, ]+\n", build_outcome(results=[make_result(status)]).text)
 
 
 def test_rejected_invocation_names_the_function() -> None:

@@ -49,14 +49,14 @@ def render(**fields: Any) -> str:
     "fields, text",
     {
         "CloudFormation": ({"plan": make_document(state=STATE | {"key": ""})}, "from the deployed template"),
-        "requester": ({"request": make_summary()}, "Requested by: ann"),
+        "requester": ({"request": make_summary()}, "Requested noon by ann"),
         "deadline": ({"request": make_summary()}, "Deadline: midnight"),
-        "expired": ({"request": make_summary(status="expired")}, "An approval changes nothing"),
+        "expired": ({"request": make_summary(status="expired")}, "cannot be approved"),
         "no run": ({"number": 0}, "Approval was not requested"),
         "failed execution": ({"failure": "timeout"}, "Cause: timeout"),
         "failure after the outcome": ({"failure": "timeout", "outcome": make_outcome()}, "Cause: timeout"),
         "decision": ({"decision": make_decision()}, "by bob"),
-        "outcome": ({"outcome": make_outcome()}, "Ended: reverted"),
+        "outcome": ({"outcome": make_outcome()}, "UTC. All approved changes were reverted"),
     },
 )
 def test_line_appears_only_with_its_fact(fields: dict[str, Any], text: str) -> None:
@@ -71,19 +71,23 @@ def test_line_appears_only_with_its_fact(fields: dict[str, Any], text: str) -> N
         "approved": ({"decision": make_decision()}, "approved, and in progress"),
         "rejected": ({"decision": make_decision(decision="reject")}, "ending"),
         "outcome": ({"outcome": make_outcome()}, "ending"),
-        "stopped": ({"status": "ABORTED"}, "ABORTED"),
+        "stopped": ({"status": "ABORTED"}, "aborted"),
+        "ended": ({"status": "SUCCEEDED"}, "ended"),
     },
 )
 def test_status_says_what_the_run_is_doing(fields: dict[str, Any], status: str) -> None:
-    assert f"Run 1: {status} (run)" in render(**fields)
+    assert f"Run 1: {status}" in render(**fields).splitlines()
 
 
 @table(
     "fields, text",
     {
         "error": ({"error": "denied"}, "Cause: denied"),
-        "reason": ({"results": [make_result("failed", reason="denied")]}, "Orders: failed: denied"),
-        "remaining": ({"results": [make_result(remaining=[{"path": "A", "to": 1}])]}, "A: (nothing) -> 1"),
+        "reason": (
+            {"results": [make_result("failed", reason="denied")]},
+            "Orders (AWS::SQS::Queue): failed: denied",
+        ),
+        "remaining": ({"results": [make_result(remaining=[{"path": "A", "to": 1}])]}, "A: (not set) -> 1"),
         "no rescan": ({"verification": None}, "not verified"),
         "follow-up": ({"results": [make_result(follow_ups=["reboot"])]}, "Not in effect until"),
         "other drift": ({"verification": make_verification(still_drifted=[make_drift()])}, "Still drifted:"),
@@ -117,7 +121,7 @@ def test_line_that_does_not_apply_is_left_out(fields: dict[str, Any], text: str)
         "no deadline": ([make_summary(expires_at="")], "open  Shop"),
         "ended": ([make_summary(status="rejected")], "rejected  Shop"),
         "scope": ([make_summary(scope={"findings": ["f1"]})], ": 1 finding"),
-        "requester": ([make_summary()], "by ann: undo"),
+        "requester": ([make_summary()], 'by ann (self-reported): "undo"'),
         "none": ([], "No revert was requested"),
     },
 )

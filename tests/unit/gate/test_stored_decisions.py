@@ -51,7 +51,7 @@ def test_invalid_decision_is_refused_with_its_reason(
 ) -> None:
     with pytest.raises(UnknownPlan, match=r"^The plan is missing"):
         build_decision(approval(), None, decision_request(), now=NOW)
-    with pytest.raises(ApprovalExpired, match="expired at 2025-01-31T08:00:00Z; nothing was changed"):
+    with pytest.raises(ApprovalExpired, match="expired at 2025-01-31 08:00 UTC; nothing was changed"):
         build_decision(approval(expires_at="2025-01-31T08:00:00Z"), plan, decision_request(), now=NOW)
 
 
@@ -72,7 +72,7 @@ def test_stored_approval_must_list_the_whole_plan(
 
 
 def test_late_decision_is_told_who_decided(decision: Decision) -> None:
-    stands = f"at 2025-01-31T08:15:00Z ({EXECUTION}). That decision stands."
+    stands = f"at 2025-01-31 08:15 UTC ({EXECUTION}). That decision stands."
     assert f"approve by bob {stands} For another one" in str(build_already_decided_error(decision))
     anonymous = decision.model_copy(update={"decided_by": None})
     delivered = str(build_already_decided_error(anonymous, delivered_now=True))

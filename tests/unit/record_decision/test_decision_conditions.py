@@ -29,6 +29,7 @@ DEFAULTS: dict[str, Any] = {
     "votes": ("caller",),
     "four_eyes": False,
     "is_delivered": True,
+    "is_expired": False,
 }
 
 
@@ -41,11 +42,13 @@ class Recorder:
         self.store = Mock(side_effect=lambda proposed, *_: proposed)
         self.resume = Mock(return_value=case["is_delivered"])
         self.environment = Mock(approvals=case["approvals"], four_eyes=case["four_eyes"])
+        self.environment.audit_store.expand_plan_id.return_value = "plan"
+        self.environment.audit_store.get_ended_findings.return_value.is_expired = case["is_expired"]
         self._request = Mock(decision=case["verb"], execution="caller")
         self._caller = Mock(started_at=case["started_at"])
         replacements = {
             "PlanReference": Mock(),
-            "_find_latest_run": lambda *_: ([Mock()], run),
+            "_find_latest_run": lambda *_: ([Mock(plan_id="plan")], run),
             "load_decision": lambda *_: Mock(decision=case["stored"], forgery_error=case["forgery"]),
             "build_decision": lambda *_, **__: make_decision(case["verb"], "caller"),
             "add_vote": lambda *_: make_decision("approve", *case["votes"]),
@@ -85,6 +88,7 @@ def test_recorded(
     "case, error, message",
     {
         "started before the run": ({"started_at": 0}, ApprovalExpired, "earlier request"),
+        "findings have ended": ({"is_expired": True}, ApprovalExpired, "findings have ended"),
         "run has ended": ({"status": "FAILED"}, ApprovalExpired, "has ended"),
         "run ended after the decision": (
             {"status": "FAILED", "stored": OWN},

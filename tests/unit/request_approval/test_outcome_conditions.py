@@ -34,7 +34,7 @@ RUN = {"stack": "Shop", "region": "us-east-1", "reason": "undo", "planId": "plan
 def test_run_expires_with_its_findings(fields: Any, have_ended: bool, is_expired: bool) -> None:
     outcome = Mock(**{"results": [], "error": None, "ending": RunStatus.FAILED, **fields})
     environment = Mock()
-    environment.audit_store.get_ended_findings.return_value.is_expired = have_ended
+    environment.audit_store.get_ended_findings.return_value = Mock(is_expired=have_ended, latest="noon")
     assert (outcomes.apply_expiry(outcome, environment) is not outcome) is is_expired
 
 

@@ -9,28 +9,36 @@ from typing import Any
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.gate.documents import SCHEMA_VERSION, SHORT_ID_LENGTH, ApprovalRequest, PlanDocument
-from driftwarden.gate.messages.approval_text import render_approval_text
+from driftwarden.gate.documents import (
+    SCHEMA_VERSION,
+    ApprovalRequest,
+    PlanDocument,
+    shorten_id,
+)
+from driftwarden.gate.messages.approval_text import group_writes, render_approval_text
 from driftwarden.gate.messages.console_links import build_execution_url, build_state_machine_url
 from driftwarden.gate.messages.fields import (
     MAX_TEXT_LENGTH,
     build_decision_inputs,
+    build_edit_entries,
     build_plan_entries,
     build_stack_fields,
     count_omitted,
+    describe_editors,
     truncate_optional,
 )
 from driftwarden.gate.messages.notification import NotificationLinks, build_stack_notification
 from driftwarden.gate.messages.size import build_largest_fitting, fits_in_message
 from driftwarden.gate.scope import describe_scope
 from driftwarden.notifications.alert.message import Alert
+from driftwarden.reports.description import FindingDetails
 
 
 def build_approval_notification(
     approval: ApprovalRequest,
     plan: PlanDocument,
     links: NotificationLinks,
-    editors: Mapping[str, str],
+    open_findings: Mapping[str, FindingDetails],
     *,
     is_reminder: bool = False,
 ) -> Alert:
@@ -40,7 +48,7 @@ def build_approval_notification(
         approval: The pending request, with its requester, reason and deadline.
         plan: The redacted plan.
         links: Locations of the stored plan and the state machines.
-        editors: Who made each edit, by finding id.
+        open_findings: The stack's finding history, by id.
         is_reminder: Whether the `kind` is `approvalReminder` instead of `approvalRequested`.
 
     Returns:
@@ -60,7 +68,8 @@ def build_approval_notification(
         header["reopensAccess"] = True
     header["kind"] = kind
 
-    lists = build_plan_entries(plan.plan, editors)
+    edits = build_edit_entries(plan.plan, open_findings)
+    lists = build_plan_entries(plan.plan, describe_editors(open_findings))
     warnings = lists.pop("warnings")
 
     # `omitted` counts the entries that do not fit. `hidden` counts such warnings, which an approver must
@@ -73,6 +82,8 @@ def build_approval_notification(
             "omitted": count_omitted(limit, **{name: len(entries) for name, entries in lists.items()}),
             "hidden": count_omitted(warning_limit, warnings=len(warnings)),
         }
+        shown = group_writes(payload).keys()
+        payload["edits"] = [edit for edit in edits if not shown.isdisjoint(edit["findings"])]
         return build_stack_notification(payload, render_approval_text, plan.plan.severity or "info", summary)
 
     best = build_largest_fitting(make, max(map(len, lists.values())))
@@ -92,7 +103,7 @@ def _build_request_header(
 ) -> dict[str, Any]:
     """Return the fields of a request that are the same at every size."""
     content = plan.plan
-    arguments = ("revert", "approve", plan.plan_id[:SHORT_ID_LENGTH], "--reason", "reviewed")
+    arguments = ("revert", "approve", shorten_id(plan.plan_id), "--reason", "reviewed")
     return {
         "schemaVersion": SCHEMA_VERSION,
         "planId": plan.plan_id,

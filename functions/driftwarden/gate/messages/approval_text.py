@@ -6,10 +6,11 @@ import json
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.core.formatting.change_summary import format_change_summary
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.gate.messages.text import render_omitted
+from driftwarden.core.formatting.timestamps import format_time
+from driftwarden.core.grouping import group_by
+from driftwarden.gate.messages.text import format_action, parse_resource_fields, render_omitted, render_write
 
 _UNCHANGED_LABELS: Final = {
     "preserved": "tags that AWS services wrote",
@@ -41,17 +42,24 @@ def format_scope(scope: dict[str, Any]) -> str:
     if "findings" in scope:
         return format_count(len(scope["findings"]), "finding")
 
-    subject = "all drift"
+    subject = "the whole stack"
     if "constructPath" in scope:
-        subject += f" in {escape_controls(scope['constructPath'])}"
+        subject = f"the construct {escape_controls(scope['constructPath'])}"
     if scope["removals"]:
-        return f"{subject}, with removals"
-    return f"{subject}, without removals"
+        return f"{subject}, including undeclared values"
+    return subject
+
+
+def group_writes(payload: dict[str, Any]) -> dict[str, list[dict[str, Any]]]:
+    """Return the changes and removals of a payload, by finding id."""
+    changes = [item for entry in payload["resources"] for item in entry["changes"]]
+    removals = [item for entry in payload["removals"] for item in entry["items"]]
+    return group_by([*changes, *removals], lambda item: item["id"])
 
 
 def render_plan(payload: dict[str, Any], *, compact: bool = False) -> Iterator[str]:
-    """Render the result of `build_plan_entries`. `compact` joins the warnings, and each list, in one line."""
-    warnings = [f"{entry['logicalId']}: WARNING: {entry['warning']}" for entry in payload["warnings"]]
+    """Render a plan's entries and `edits`. `compact` joins the warnings, and each list, in one line."""
+    warnings = [f"{entry['name']}: WARNING: {entry['warning']}" for entry in payload["warnings"]]
     if compact and warnings:
         yield " | ".join(warnings)
     else:
@@ -60,46 +68,57 @@ def render_plan(payload: dict[str, Any], *, compact: bool = False) -> Iterator[s
         yield f"... and {hidden:,} more warnings. Read the full plan, and approve with its complete plan id."
 
     yield from ("", "WHAT WILL BE WRITTEN (live -> after the revert)")
-    # Follow the payload's key order, which puts the list with the most severe finding first.
-    for section in (name for name in payload if name in ("resources", "removals")):
+    writes = group_writes(payload)
+    for position, edit in enumerate(payload["edits"]):
+        if position:
+            yield ""
+        yield from _render_edit(edit, writes, compact=compact)
+    for section in ("resources", "removals"):
         for entry in payload[section]:
-            yield from _render_entry(entry, compact=compact)
+            yield from _render_resource_notes(entry)
         yield from render_omitted(payload, section, "the plan")
 
     for entry in payload["refused"]:
-        yield f"NOT REVERTED: {entry['logicalId']} ({entry['type']}), {entry['kind']}: {entry['reason']}"
+        yield f"NOT REVERTED: {parse_resource_fields(entry)}: {entry['reason']}"
         yield from (f"    {finding}" for finding in entry["findings"])
     yield from render_omitted(payload, "refused", "the plan")
 
 
 def _render_request(payload: dict[str, Any]) -> Iterator[str]:
-    actor = payload["requestedBy"]
     approvals = payload["decide"]["approvals"]
     place = f"{payload['region']}, account {payload['account'] or 'unknown'}"
     title = "REOPENS ACCESS. Revert" if payload.get("reopensAccess") else "Revert"
     yield f"{title} in {payload['stack']} ({payload['source']}), {place}: {format_scope(payload['scope'])}"
-    if actor:
-        yield f"Requested by: {actor} (self-reported)"
-    else:
-        yield "Requested by: not stated; see CloudTrail"
-    yield f"Reason: {payload['reason'] or '(none given)'}"
-    yield f"Needs {format_count(approvals, 'approval')} by {payload['expiresAt']}."
+    yield format_action("Requested", payload["requestedBy"], payload["requestedAt"], payload["reason"])
+    yield f"Needs {format_count(approvals, 'approval')} by {format_time(payload['expiresAt'])}."
 
 
-def _render_entry(entry: dict[str, Any], *, compact: bool) -> Iterator[str]:
-    yield f"  {entry['logicalId']} ({entry['type']}, {entry['physicalId']})"
-    for item in entry.get("changes") or entry["items"]:
-        yield from _render_item(item, compact=compact)
+def _render_edit(
+    edit: dict[str, Any], writes: dict[str, list[dict[str, Any]]], *, compact: bool
+) -> Iterator[str]:
+    yield f"  {edit['heading']}"
+    yield f"  {edit['resource']}"
+    for finding_id in edit["findings"]:
+        for item in writes.get(finding_id, ()):
+            yield from _render_item(item, compact=compact)
+    if edit["sentences"]:
+        yield f"  {' '.join(edit['sentences'])}"
+    if edit["staysOpen"]:
+        yield f"  This undoes only a part of the edit. STAYS OPEN: {', '.join(edit['staysOpen'])}"
+
+
+def _render_resource_notes(entry: dict[str, Any]) -> Iterator[str]:
+    resource = parse_resource_fields(entry).name
     if "changesMore" in entry:
-        yield f"    ... and {entry['changesMore']:,} more; see the plan"
+        yield f"  ... and {format_count(entry['changesMore'], 'more write')} to {resource}; see the plan."
 
     stays = {name: texts for name, texts in entry.get("stays", {}).items() if texts}
     if kept := [f"{_UNCHANGED_LABELS[name]}: {', '.join(texts)}" for name, texts in stays.items()]:
-        yield f"    Not changed: {'; '.join(kept)}"
+        yield f"  Not changed in {resource}: {'; '.join(kept)}"
 
 
 def _render_item(item: dict[str, Any], *, compact: bool) -> Iterator[str]:
-    change, *elements = format_change_summary(item)
+    change, *elements = render_write(item)
     if "how" in item:
         change += f" ({item['how']})"
     if compact:
@@ -108,17 +127,8 @@ def _render_item(item: dict[str, Any], *, compact: bool) -> Iterator[str]:
         yield change
         yield from elements
 
-    finding = f"finding {item['id']}"
-    if "severity" in item:
-        finding = f"{item['severity'].upper()} {finding}"
-    if "drift" in item:
-        finding += f". Until then: {item['drift']}"
-    yield f"      Ends {finding}"
-
     if "reopensAccess" in item:
         yield f"      REOPENS ACCESS: {item['reopensAccess']}"
-    if "editedBy" in item:
-        yield f"      According to the last scan, edited by {item['editedBy']}"
     if notes := [item[name] for name in ("details", "dependents") if name in item]:
         yield f"      {'; '.join(notes)}"
 

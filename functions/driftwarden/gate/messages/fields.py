@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
-from driftwarden.gate.documents import SHORT_ID_LENGTH, ResourceRevertResult
+from driftwarden.gate.documents import ResourceRevertResult, shorten_id
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.items import PlanItem, PlannedRemoval
 from driftwarden.remediation.model.plan import (
@@ -19,16 +20,25 @@ from driftwarden.remediation.model.plan import (
     RemovableResource,
 )
 from driftwarden.remediation.plan.risks import list_plan_warnings
-from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
+from driftwarden.remediation.text.edits import describe_item, format_heading
+from driftwarden.reports.description import (
+    Entry,
+    FindingDetails,
+    ResourceName,
+    describe_edits,
+    describe_reason,
+)
 
 MAX_NAME_LENGTH: Final = 255
 MAX_TEXT_LENGTH: Final = 600
 _MAX_ITEMS: Final = 10
+_MAX_WRITES: Final = 20
+"""For one resource. The revert that an alert offers has at most as many findings."""
 _MAX_DETAIL_LENGTH: Final = 8000
 
 
 def build_plan_entries(
-    plan: PlanContent, editors: Mapping[str, str], max_items: int = _MAX_ITEMS
+    plan: PlanContent, editors: Mapping[str, str], max_items: int = _MAX_WRITES
 ) -> dict[str, list[dict[str, Any]]]:
     """Build the `warnings`, `resources`, `removals` and `refused` entries of a plan, most severe first.
 
@@ -42,17 +52,23 @@ def build_plan_entries(
         entry: PlannedResource | RemovableResource, key: str, items: Sequence[PlanItem]
     ) -> dict[str, Any]:
         fields: dict[str, Any] = _build_id_fields(entry)
-        fields["physicalId"] = shorten(entry.physical_id, MAX_NAME_LENGTH)
         fields[key] = []
         for item in items[:max_items]:
             finding_id = plan.get_finding_id(entry.logical_id, item.path)
-            fields[key].append(_build_item(item, finding_id, editors))
+            fields[key].append(
+                _build_item(item, describe_item(entry.resource_name, item, finding_id), editors)
+            )
         if len(items) > max_items:
             fields["changesMore"] = len(items) - max_items
         return fields
 
+    names = {resource.logical_id: resource.name for resource, _ in _list_writes(plan)}
     warnings = [
-        {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, _MAX_DETAIL_LENGTH)}
+        {
+            "logicalId": shorten(name, MAX_NAME_LENGTH),
+            "name": names.get(name) or shorten(name, MAX_NAME_LENGTH),
+            "warning": shorten(text, _MAX_DETAIL_LENGTH),
+        }
         for name, text in list_plan_warnings(plan)
     ]
     resources = [
@@ -67,19 +83,69 @@ def build_plan_entries(
     return {"warnings": warnings, "resources": resources, "removals": removals, "refused": refused}
 
 
-def _build_item(item: PlanItem, finding_id: str, editors: Mapping[str, str]) -> dict[str, Any]:
-    fields = {"id": finding_id}
+def describe_editors(open_findings: Mapping[str, FindingDetails]) -> dict[str, str]:
+    """Return who made each edit and when, by finding id."""
+    return {finding_id: Entry([finding]).author for finding_id, finding in open_findings.items()}
+
+
+def build_edit_entries(
+    plan: PlanContent, open_findings: Mapping[str, FindingDetails]
+) -> list[dict[str, Any]]:
+    """Build `edits`, which describes each edit that a plan undoes, most severe first.
+
+    Args:
+        plan: The redacted plan.
+        open_findings: The finding history, by id. It only supplies the authors and what stays open, so a
+            forged one cannot hide or reword a write.
+    """
+    planned = {}
+    for resource, item in sorted(_list_writes(plan), key=lambda write: write[1].rank):
+        finding = describe_item(resource, item, plan.get_finding_id(resource.logical_id, item.path))
+        if tracked := open_findings.get(finding.id):
+            finding = replace(
+                finding,
+                who=tracked.who,
+                earlier_writers=tracked.earlier_writers,
+                seen_at=tracked.seen_at,
+                is_author_late=tracked.is_author_late,
+                is_partly_undone=tracked.is_partly_undone,
+            )
+        planned[finding.id] = finding
+    others = [finding for finding in open_findings.values() if finding.id not in planned]
+
+    entries = []
+    for edit in describe_edits([*planned.values(), *others]):
+        undone = [finding for finding in edit.findings if finding.id in planned]
+        open_paths = [finding.path for finding in edit.findings if finding.id not in planned]
+        if undone:
+            entries.append(_build_edit_entry(Entry(undone), open_paths))
+    return entries
+
+
+def _list_writes(plan: PlanContent) -> list[tuple[ResourceName, PlanItem]]:
+    changes = [(step.resource_name, item) for step in plan.resources for item in step.changes]
+    removals = [(entry.resource_name, item) for entry in plan.removals for item in entry.items]
+    return [*changes, *removals]
+
+
+def _build_edit_entry(edit: Entry, open_paths: Sequence[str]) -> dict[str, Any]:
+    return {
+        "heading": format_heading(edit),
+        "resource": str(edit.resource),
+        "findings": [finding.id for finding in edit.findings],
+        "sentences": [shorten(text, MAX_TEXT_LENGTH) for text in edit.sentences],
+        "staysOpen": [shorten(path, MAX_NAME_LENGTH) for path in truncate_list(open_paths, _MAX_ITEMS)],
+    }
+
+
+def _build_item(item: PlanItem, finding: FindingDetails, editors: Mapping[str, str]) -> dict[str, Any]:
+    fields = {"id": finding.id}
     if item.severity:
         fields["severity"] = item.severity.value
-    # `reason` normally says why the drift matters. If the value to write comes from the snapshot,
-    # and writing it is rated worse than the drift, `reason` describes that danger. The plan's warnings
-    # already have that text, so it is not shown as the drift.
-    reason_describes_drift = not item.reason.startswith(SNAPSHOT_LABEL)
-    if reason_describes_drift:
-        fields["drift"] = shorten(item.reason, MAX_TEXT_LENGTH)
+    fields["drift"] = describe_reason(finding.severity)
     if item.reopens_access:
         fields["reopensAccess"] = item.concern
-    fields["editedBy"] = shorten(editors.get(finding_id, ""), MAX_TEXT_LENGTH)
+    fields["editedBy"] = shorten(editors.get(finding.id, ""), MAX_TEXT_LENGTH)
     if isinstance(item, PlannedRemoval):
         fields["how"] = shorten(item.how, MAX_NAME_LENGTH)
     fields["details"] = shorten("; ".join(item.details), _MAX_DETAIL_LENGTH)
@@ -107,25 +173,25 @@ def _build_stays_field(step: PlannedResource, plan: PlanContent) -> dict[str, An
 
 
 def _build_refused_entry(resource: RefusedResource, max_items: int) -> dict[str, Any]:
+    findings = []
+    for edit in describe_edits(describe_item(resource.resource_name, item) for item in resource.changes):
+        paths = truncate_list([finding.path or "the resource" for finding in edit.findings], max_items)
+        findings.append(shorten(f"{format_heading(edit)} ({', '.join(paths)})", MAX_TEXT_LENGTH))
     return {
         **_build_id_fields(resource),
         "kind": resource.kind.value,
-        "findings": [
-            shorten(f"{c.path}: {c.notes[0]}", MAX_TEXT_LENGTH)
-            for c in resource.changes[:max_items]
-            if c.notes
-        ],
+        "findings": truncate_list(findings, max_items),
         "reason": shorten(resource.reason, MAX_TEXT_LENGTH),
     }
 
 
-def build_result_entry(result: ResourceRevertResult) -> dict[str, Any]:
+def build_result_entry(result: ResourceRevertResult, max_items: int = _MAX_ITEMS) -> dict[str, Any]:
     """Build the entry for a resource's revert result."""
     return {
         **_build_id_fields(result),
         "status": result.status.value,
         "reason": shorten(result.reason, MAX_TEXT_LENGTH),
-        "remaining": [_build_change_fields(change) for change in result.remaining[:_MAX_ITEMS]],
+        "remaining": [_build_change_fields(change) for change in result.remaining[:max_items]],
     }
 
 
@@ -153,7 +219,7 @@ def build_nested_input(name: str, parent: StackId) -> dict[str, str]:
 def build_decision_inputs(plan_id: str) -> dict[str, Any]:
     """Build the `decide` input to paste for each decision."""
     return {
-        name: {"planId": plan_id[:SHORT_ID_LENGTH], "decision": name, "reason": "Reviewed the plan"}
+        name: {"planId": shorten_id(plan_id), "decision": name, "reason": "Reviewed the plan"}
         for name in ("approve", "reject")
     }
 
@@ -164,6 +230,8 @@ def _build_id_fields(
     return {
         "logicalId": shorten(resource.logical_id, MAX_NAME_LENGTH),
         "type": shorten(resource.type, MAX_NAME_LENGTH),
+        "physicalId": shorten(resource.physical_id, MAX_NAME_LENGTH),
+        "constructPath": shorten(resource.construct_path, MAX_TEXT_LENGTH),
     }
 
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
@@ -91,7 +92,10 @@ def build_stack_notification(
     payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], level: str, summary: str
 ) -> Alert:
     """Build a notification about one stack. `level` and `summary` go into its subject."""
-    location = f"{payload['account']} {payload['region']}".lstrip()
+    location = payload["region"]
+    # As in alerts, only another account than the deployment's is named.
+    if payload["account"] not in ("", get_arn_account(payload["execution"])):
+        location = f"{payload['account']} {location}"
     subject = format_subject(level, "revert", payload["stack"], summary, location)
     return _build_notification(payload, render_text, subject)
 

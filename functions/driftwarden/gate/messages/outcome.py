@@ -21,7 +21,7 @@ from driftwarden.gate.messages.fields import (
     truncate_optional,
 )
 from driftwarden.gate.messages.notification import NotificationLinks, build_stack_notification
-from driftwarden.gate.messages.outcome_text import render_outcome_text
+from driftwarden.gate.messages.outcome_text import name_resources, render_outcome_text
 from driftwarden.gate.messages.size import build_largest_fitting
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.remediation.apply.remaining import RemainingDrift
@@ -37,14 +37,7 @@ _SUBJECTS: Final = {
     RunStatus.STOPPED: "the execution was stopped",
     RunStatus.FAILED: "the revert failed",
 }
-_LEVELS: Final = {
-    RunStatus.REVERTED: "info",
-    RunStatus.UNCONFIRMED: "info",
-    RunStatus.REJECTED: "info",
-    RunStatus.CANCELLED: "info",
-    RunStatus.FAILED: "error",
-}
-"""Starts the subject of an outcome that lists no remaining drift. Other outcomes are warnings."""
+_ERRORS: Final = frozenset({RunStatus.PARTIALLY_REVERTED, RunStatus.STOPPED, RunStatus.FAILED})
 
 
 def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
@@ -70,10 +63,11 @@ def _choose_level(outcome: RunOutcome) -> str:
     """Return the word that starts the subject. Drift that was not requested has alerts of its own."""
     if unreverted := _list_requested_drift(outcome):
         return unreverted[0].severity
-    level = _LEVELS.get(outcome.ending, "warning")
-    if level == "info" and (outcome.nested_stacks or outcome.follow_ups):
-        return "warning"
-    return level
+    if outcome.ending in _ERRORS:
+        return "error"
+    if outcome.nested_stacks or outcome.follow_ups:
+        return "medium"
+    return "info"
 
 
 def _summarize(outcome: RunOutcome) -> str:
@@ -87,7 +81,7 @@ def _summarize(outcome: RunOutcome) -> str:
         summary += f", {format_count(len(outcome.still_drifted), 'other finding')} open"
 
     if outcome.nested_stacks:
-        summary += f", {len(outcome.nested_stacks):,} nested stack(s) not reverted"
+        summary += f", {format_count(len(outcome.nested_stacks), 'nested stack')} not reverted"
     if outcome.follow_ups:
         summary += f", {format_count(len(outcome.follow_ups), 'step')} to take"
     return summary
@@ -135,6 +129,7 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
     verified = outcome.verified_resources
     remaining = outcome.still_drifted
     nested = outcome.nested_stacks
+    names = name_resources(outcome)
     pending = {result.logical_id for result in results if result.status is RevertStatus.UNCONFIRMED}
     unverified = [entry for entry in verified if entry.proof != "inSync" and entry.logical_id not in pending]
     return {
@@ -154,6 +149,7 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
         "unproved": [
             {
                 "logicalId": shorten(entry.logical_id, MAX_NAME_LENGTH),
+                "name": names[entry.logical_id],
                 "reason": shorten(entry.reason, MAX_TEXT_LENGTH),
             }
             for entry in unverified[:limit]

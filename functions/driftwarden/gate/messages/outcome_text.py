@@ -6,21 +6,29 @@ import json
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.core.formatting.change_summary import format_change_summary
 from driftwarden.core.formatting.names import format_count, truncate_list
+from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
-from driftwarden.gate.documents import RunOutcome
-from driftwarden.gate.messages.fields import build_nested_input
-from driftwarden.gate.messages.text import parse_stack_fields, render_omitted
+from driftwarden.gate.documents import RunOutcome, RunStatus
+from driftwarden.gate.messages.fields import MAX_TEXT_LENGTH, build_nested_input
+from driftwarden.gate.messages.text import (
+    format_action,
+    parse_resource_fields,
+    parse_stack_fields,
+    render_omitted,
+    render_write,
+)
 from driftwarden.remediation.apply.remaining import RemainingDrift
-from driftwarden.reports.display import format_id
+from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.remediation.text.edits import describe_remaining, render_remaining
+from driftwarden.reports.description import ResourceName, to_sentence
 
 _NESTED_ADVICE: Final = (
     "These nested stacks have drift or could not be compared. Request a revert with each input:"
 )
 _MAX_NESTED_INPUTS: Final = 10
-_MAX_CAUSES: Final = 20
+_MAX_CAUSES: Final = 15
 """A cause is limited to 32,768 characters (Step Functions API reference, StopExecution)."""
 _STATUS_MESSAGES: Final = {
     "reverted": "all approved changes were reverted and verified by a rescan.",
@@ -29,9 +37,20 @@ _STATUS_MESSAGES: Final = {
     "rejected": "the revert was rejected. Nothing was changed.",
     "expired": "the request expired. Nothing was changed.",
     "cancelled": "the request was cancelled. Nothing was changed.",
-    "stopped": "the execution was stopped. Any results so far are listed below.",
+    "stopped": "the execution was stopped.",
     "failed": "the revert failed.",
 }
+_RESULT_LABELS: Final = {
+    RevertStatus.STARTED: "started, with an unknown result",
+    RevertStatus.REVERTED: "reverted",
+    RevertStatus.UNCONFIRMED: "applied, not yet confirmed",
+    RevertStatus.NOT_CONVERGED: "still differs after the write",
+    RevertStatus.UPDATE_NOT_SUPPORTED: "cannot be updated",
+    RevertStatus.UNRESOLVABLE: "could not be reverted",
+    RevertStatus.CHANGED: "left alone",
+    RevertStatus.FAILED: "failed",
+}
+DECISION_VERBS: Final = {"approve": "Approved", "reject": "Rejected", "cancel": "Cancelled"}
 
 
 def render_outcome_text(payload: dict[str, Any]) -> str:
@@ -40,29 +59,64 @@ def render_outcome_text(payload: dict[str, Any]) -> str:
     return "\n".join(line for part in parts for line in part(payload))
 
 
+def describe_ending(ending: RunStatus) -> str:
+    """Say how a run ended, such as `The request expired. Nothing was changed.`."""
+    return to_sentence(_STATUS_MESSAGES[ending])
+
+
+def name_resources(outcome: RunOutcome) -> dict[str, str]:
+    """Return the name of each resource that has a result or was rescanned, by logical id."""
+    resources = [ResourceName(entry.logical_id) for entry in outcome.verified_resources]
+    resources += [ResourceName(r.logical_id, construct_path=r.construct_path) for r in outcome.results]
+    return {resource.logical_id: resource.name for resource in resources}
+
+
+def render_result(result: dict[str, Any]) -> Iterator[str]:
+    """Render a result of `build_result_entry`."""
+    text = _format_result(RevertStatus(result["status"]), result["reason"])
+    yield f"  {parse_resource_fields(result)}: {text}"
+    if result["remaining"]:
+        yield "    still to change:"
+    for change in result["remaining"]:
+        yield from render_write(change)
+
+
+def _format_result(status: RevertStatus, reason: str) -> str:
+    return ": ".join(filter(None, (_RESULT_LABELS[status], reason)))
+
+
 def render_cause(outcome: RunOutcome, uri: str) -> str:
-    """Summarize an outcome for the `Cause` field of a Step Functions execution.
+    """Summarize an outcome for the output of a run, or for its cause if it fails. The ending comes first.
 
     Args:
         outcome: The stored outcome of the run.
         uri: S3 URI of that document.
     """
-    verified = outcome.verified_resources
-    problems = [f"{r.logical_id}: {r.status}: {r.reason}" for r in outcome.results if r.status != "reverted"]
-    problems += [f"{r.logical_id}: unverified: {r.reason}" for r in verified if r.proof != "inSync"]
-    if not verified and outcome.results:
-        problems.append("the revert could not be verified")
-    if outcome.error:
-        problems.append(outcome.error)
-    problems += outcome.follow_ups
-
-    shown = [shorten(text, 600) for text in truncate_list(problems, _MAX_CAUSES)]
-    summary = "; ".join(shown) or "All approved changes were reverted and verified"
+    sentences = [describe_ending(outcome.ending)]
+    for problem in truncate_list(list(_iter_problems(outcome)), _MAX_CAUSES):
+        sentences.append(f"{shorten(problem, 2 * MAX_TEXT_LENGTH).removesuffix('.')}.")
     if remaining := outcome.still_drifted:
-        summary += f". {len(remaining):,} still drifted, most severe: {remaining[0].description}"
+        worst = describe_remaining(remaining)[0]
+        sentences.append(f"Still drifted: {format_count(len(remaining), 'finding')}.")
+        sentences.append(f"The most severe is {worst.rating}: {worst.title} ({worst.resource.name}).")
     if outcome.nested_stacks:
-        summary += f". {render_nested_advice(outcome.nested_stacks, outcome.stack_id)}"
-    return f"{summary}. Details: {uri}"
+        sentences.append(render_nested_advice(outcome.nested_stacks, outcome.stack_id))
+    return " ".join([*sentences, f"Details: {uri}"])
+
+
+def _iter_problems(outcome: RunOutcome) -> Iterator[str]:
+    if outcome.error:
+        yield outcome.error
+    names = name_resources(outcome)
+    for result in outcome.results:
+        if result.status is not RevertStatus.REVERTED:
+            yield f"{names[result.logical_id]}: {_format_result(result.status, result.reason)}"
+    for entry in outcome.verified_resources:
+        if entry.proof != "inSync":
+            yield f"{names[entry.logical_id]}: not verified: {entry.reason}"
+    if outcome.results and not outcome.verified_resources:
+        yield "The rescan did not finish"
+    yield from (f"Not in effect until you take this step: {step}" for step in outcome.follow_ups)
 
 
 def render_nested_advice(names: list[str], parent: StackId) -> str:
@@ -80,19 +134,16 @@ def _render_status(payload: dict[str, Any]) -> Iterator[str]:
     yield ""
     if payload["error"]:
         yield from (payload["error"], "")
-    yield f"Requested by: {payload['requestedBy'] or 'not stated'} ({payload['reason'] or 'no reason given'})"
+    yield format_action("Requested", payload["requestedBy"], "", payload["reason"])
     if payload["requester"]:
-        yield f"          CloudTrail: {payload['requester']}"
+        yield f"  Caller in CloudTrail: {payload['requester']}"
 
-    decision = payload["decision"]
-    if decision:
-        actor = decision["decidedBy"] or "an unnamed caller"
-        yield f"Decision: {decision['decision']} at {decision['decidedAt']}, by {actor}"
+    if decision := payload["decision"]:
+        verb = DECISION_VERBS[decision["decision"]]
+        yield format_action(verb, decision["decidedBy"], decision["decidedAt"], decision["reason"])
         if payload["approver"]:
-            yield f"          CloudTrail: {payload['approver']}"
-        yield f"          {decision['execution']}"
-        yield f"          {decision['reason'] or '(no reason given)'}"
-    yield f"Ended:    {payload['endedAt']}"
+            yield f"  Caller in CloudTrail: {payload['approver']}"
+    yield f"Ended {format_time(payload['endedAt'])}"
 
 
 def _render_follow_ups(payload: dict[str, Any]) -> Iterator[str]:
@@ -105,11 +156,11 @@ def _render_follow_ups(payload: dict[str, Any]) -> Iterator[str]:
 def _render_remaining_drift(payload: dict[str, Any]) -> Iterator[str]:
     if payload["stillDrifted"]:
         yield from ("", "STILL DRIFTED")
-    for entry in payload["stillDrifted"]:
-        yield f"  {RemainingDrift.model_validate(entry).description}{format_id(entry['id'])}"
+    yield from render_remaining(map(RemainingDrift.model_validate, payload["stillDrifted"]))
     yield from render_omitted(payload, "stillDrifted", "the outcome")
     if payload["notCompared"]:
-        yield from ("", f"The rescan could not fully compare {payload['notCompared']:,} resource(s).")
+        count = format_count(payload["notCompared"], "resource")
+        yield from ("", f"The rescan could not fully compare {count}.")
     if payload["nestedStacks"]:
         yield from ("", "NESTED STACKS NOT REVERTED", f"  {_NESTED_ADVICE}")
     yield from (f"  {json.dumps(request)}" for request in payload["nestedStacks"])
@@ -120,19 +171,13 @@ def _render_results(payload: dict[str, Any]) -> Iterator[str]:
     if payload["results"]:
         yield from ("", "WHAT HAPPENED")
     for result in payload["results"]:
-        reason = ""
-        if result["reason"]:
-            reason = f": {result['reason']}"
-        yield f"  {result['logicalId']} ({result['type']}): {result['status']}{reason}"
-        for change in result["remaining"]:
-            yield "    still to change:"
-            yield from format_change_summary(change)
+        yield from render_result(result)
     yield from render_omitted(payload, "results", "the outcome")
 
     if payload["unproved"]:
         yield from ("", "NOT VERIFIED BY THE RESCAN")
     for entry in payload["unproved"]:
-        yield f"  {entry['logicalId']}: {entry['reason']}"
+        yield f"  {entry['name']}: {entry['reason']}"
     yield from render_omitted(payload, "unproved", "the outcome")
 
 

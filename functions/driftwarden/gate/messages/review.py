@@ -17,11 +17,11 @@ from driftwarden.gate.messages.fields import (
 )
 from driftwarden.gate.messages.notification import NotificationLinks
 from driftwarden.gate.scope import describe_scope
+from driftwarden.reports.description import NOT_SET
 
 MAX_LIST_BYTES: Final = 100_000
 """A state's data is limited to 256 KiB, and later states add results and errors of up to 32 KiB each."""
 _MAX_EDITORS: Final = 20
-_REMOVED_LABEL: Final = "(removed)"
 
 
 def build_review(
@@ -78,7 +78,7 @@ def _label_removals(lists: dict[str, list[dict[str, Any]]]) -> dict[str, list[di
 def _label_removal(item: dict[str, Any]) -> dict[str, Any]:
     if "to" in item or "from" not in item:
         return item
-    return {"path": item["path"], "from": item["from"], "to": _REMOVED_LABEL} | item
+    return {"path": item["path"], "from": item["from"], "to": NOT_SET} | item
 
 
 def _select_editors(plan: PlanDocument, editors: Any) -> dict[str, str]:

@@ -5,7 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.timestamps import format_time
+from driftwarden.core.formatting.truncate import format_json
+from driftwarden.core.model import ABSENT, SourceKind, StackId
+from driftwarden.reports.description import NOT_SET, ResourceName, align_types, omit_repeated
 
 
 def render_waiting_text(payload: dict[str, Any]) -> str:
@@ -46,3 +50,49 @@ def render_omitted(payload: dict[str, Any], name: str, document_name: str) -> It
     """Say how many entries of the list `name` did not fit in the payload, and which document has them."""
     if name in payload["omitted"]:
         yield f"  ... and {payload['omitted'][name]:,} more; see {document_name}."
+
+
+def parse_resource_fields(fields: dict[str, Any]) -> ResourceName:
+    """Return the resource that an entry of a payload names."""
+    return ResourceName(fields["logicalId"], fields["type"], fields["physicalId"], fields["constructPath"])
+
+
+def format_action(verb: str, name: str | None, time: str, reason: str) -> str:
+    """Return `Approved 2026-03-01 09:30 UTC by bob (self-reported): "checked"`, without the unknown parts."""
+    text = verb
+    if time:
+        text += f" {format_time(time)}"
+    if name:
+        text += f" by {escape_controls(name)} (self-reported)"
+    if reason:
+        text += f": {format_json(reason)}"
+    return text
+
+
+def render_write(change: dict[str, Any]) -> Iterator[str]:
+    """Render a result of `summarize_change`. An approver needs more of a value than an alert shows."""
+    if change.keys().isdisjoint({"removed", "added"}):
+        yield f"    {change['path']}: {_format_sides(change)}"
+        return
+    yield f"    {change['path']}:"
+    for sign, name in (("-", "removed"), ("+", "added")):
+        yield from (f"      {sign} {element}" for element in change.get(name, []))
+        if more := change.get(f"{name}More"):
+            yield f"      {sign} and {more:,} more"
+
+
+def _format_sides(change: dict[str, Any]) -> str:
+    if "shortened" in change:
+        return f"{change.get('from', NOT_SET)} -> {change.get('to', NOT_SET)}"
+    before, after = align_types(change.get("from", ABSENT), change.get("to", ABSENT))
+    if after is ABSENT and omit_repeated(change["path"], before) is ABSENT:
+        return "will be removed"
+    if before is ABSENT and omit_repeated(change["path"], after) is ABSENT:
+        return "will be added"
+    return f"{_format_side(before)} -> {_format_side(after)}"
+
+
+def _format_side(value: Any) -> str:
+    if value is ABSENT:
+        return NOT_SET
+    return format_json(value)

@@ -54,9 +54,9 @@ def build_chat_message(document: AlertDocument) -> str:
     return dumps({"version": "1.0", "source": "custom", "content": content, "metadata": metadata}).decode()
 
 
-def build_request_message(request: Alert, stack: StackId) -> str:
+def build_request_message(request: Alert, stack: StackId, show_command: str) -> str:
     """Convert an approval request. A long one loses its end, which has the decision inputs."""
-    note = f"This is only the start. Run `driftwarden revert show {request.attributes['planId']}`."
+    note = f"This is only the start. Run `{show_command}`."
     title = _escape(request.subject)
     content = {
         "textType": "client-markdown",

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from driftwarden.core.findings import Finding
-from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.truncate import format_excerpt_pair, shorten
+from driftwarden.core.findings import Finding, ResourceResult
+from driftwarden.core.formatting.truncate import format_excerpt_pair
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.reports.description import FindingDetails
 
 
 class RemainingDrift(LenientModel):
@@ -20,25 +20,33 @@ class RemainingDrift(LenientModel):
     reason: str
     live: str
     id: str = ""
+    type: str = ""
+    physical_id: str = ""
+    construct_path: str = ""
+    rule: str = ""
+    summary: str = ""
 
-    @property
-    def description(self) -> str:
-        """One line of bounded length, with control characters escaped."""
-        location = shorten(f"{self.logical_id} {self.path}".rstrip(), 400)
-        return shorten(f"[{self.severity.upper()}] {location}: {self.reason} (live: {self.live})", 1000)
 
-
-def list_remaining_drift(findings: Iterable[Finding]) -> list[RemainingDrift]:
-    """Return the findings that are not suppressed, most severe first."""
-    entries = [_build_entry(finding) for finding in findings if not finding.suppression]
+def list_remaining_drift(
+    findings: Iterable[Finding], resources: Iterable[ResourceResult] = ()
+) -> list[RemainingDrift]:
+    """Return the findings that are not suppressed, most severe first. `resources` supply further names."""
+    by_id = {resource.logical_id: resource for resource in resources}
+    entries = [_build_entry(f, by_id.get(f.logical_id)) for f in findings if not f.suppression]
     return sorted(entries, key=lambda entry: (entry.severity.rank, entry.logical_id, entry.path))
 
 
-def _build_entry(finding: Finding) -> RemainingDrift:
+def _build_entry(finding: Finding, resource: ResourceResult | None) -> RemainingDrift:
+    details = FindingDetails.from_finding(finding, resource)
     return RemainingDrift(
         id=finding.id,
         logical_id=finding.logical_id,
-        path=format_path(finding.path),
+        type=finding.resource_type,
+        physical_id=details.resource.physical_id,
+        construct_path=details.resource.construct_path,
+        path=details.path,
+        summary=details.summary,
+        rule=finding.severity.rule,
         severity=finding.severity.level,
         reason=finding.severity.reason,
         live=_format_live_value(finding),

@@ -65,15 +65,18 @@ class DependentChange(ExtensibleModel):
 class PlanItem(ExtensibleModel):
     """A change or removal that can be selected by its path.
 
-    `severity` and `reason` are those of its finding. `details` are the decisive parts of a value that is too
-    long to show in full. `safeguard` says why the item is applied only if its own path is selected.
+    `severity`, `rule`, `reason` and `summary` are those of its finding.
+    `details` are the decisive parts of a value that is too long to show in full.
+    `safeguard` says why the item is applied only if its own path is selected.
     `concern` says why a gate request for a stack leaves it out. `dependents` are applied with the item.
     `follow_ups` are the steps, each ending in its command, without which the item does not take effect.
     """
 
     path: PrintedPath
     severity: SeverityLevel | None = None
+    rule: str = ""
     reason: str = ""
+    summary: str = ""
     details: tuple[str, ...] = ()
     safeguard: str = ""
     concern: str = ""
@@ -124,13 +127,6 @@ class PlanItem(ExtensibleModel):
         if self.severity:
             return self.severity.rank
         return len(SeverityLevel)
-
-    @property
-    def notes(self) -> list[str]:
-        """The lines that explain the item's severity."""
-        if not self.severity:
-            return []
-        return [f"[{self.severity.upper()}] {self.reason}", *self.details]
 
     def is_selected(self, logical_id: str, selector: ResourceSelector | None) -> bool:
         """Return whether a selector applies this item. None selects nothing."""

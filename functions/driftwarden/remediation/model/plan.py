@@ -19,6 +19,7 @@ from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.remediation.model.hashes import compute_hash
 from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedChange, PlannedRemoval
+from driftwarden.reports.description import ResourceName
 from driftwarden.secrets.output.findings import strip_fingerprints
 
 
@@ -53,6 +54,11 @@ class _PlanEntry(ExtensibleModel):
     logical_id: str
     type: str
     physical_id: str
+    construct_path: str = ""
+
+    @property
+    def resource_name(self) -> ResourceName:
+        return ResourceName(self.logical_id, self.type, self.physical_id, self.construct_path)
 
     @property
     @abstractmethod

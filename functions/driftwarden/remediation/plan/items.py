@@ -42,6 +42,8 @@ from driftwarden.remediation.safeguards.model import Safeguard
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL, is_from_snapshot
 from driftwarden.remediation.safeguards.target_values import has_replacement
 from driftwarden.remediation.write.dependents import Dependent, list_known_changes
+from driftwarden.reports.description import describe_reason
+from driftwarden.reports.sentence import summarize_finding
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK
@@ -171,7 +173,12 @@ class ItemBuilder:
         return fields, consequences
 
     def _describe_drift(self, finding: Finding) -> dict[str, Any]:
-        fields: dict[str, Any] = {"severity": finding.severity.level, "reason": finding.severity.reason}
+        fields: dict[str, Any] = {
+            "severity": finding.severity.level,
+            "rule": finding.severity.rule,
+            "reason": finding.severity.reason,
+            "summary": summarize_finding(finding),
+        }
         is_long = finding.live is not ABSENT and not fits_in_excerpt(finding.live)
         if is_long and finding.severity.level.is_at_least(SeverityLevel.HIGH):
             fields["details"] = list_details(finding, self._accounts)
@@ -246,8 +253,10 @@ def _rate_snapshot_value(
     edit = Difference(path=difference.path, expected=difference.live, live=difference.expected)
     classifier = StackClassifier(checks.scanner.state.records, own_accounts)
     rating = classifier.classify(edit, record.resource_type, record.baseline)
-    reason = checks.scanner.resolver.redactor.redact_text(f"{SNAPSHOT_LABEL}; as an edit: {rating.reason}")
-    return _Consequence(rating.level, reason)
+    reason = SNAPSHOT_LABEL
+    if effect := describe_reason(rating):
+        reason += f"; as an edit: {effect}"
+    return _Consequence(rating.level, checks.scanner.resolver.redactor.redact_text(reason))
 
 
 def list_details(finding: Finding, accounts: Sequence[str]) -> tuple[str, ...]:

@@ -156,6 +156,7 @@ class _RemovalPlanner:
             physical_id=self.baseline.redactor.redact_text(
                 mask_physical_id(self.record, self.context.siblings)
             ),
+            construct_path=self.result.resource.construct_path,
             items=sort_by_severity(items),
             live_hash=compute_live_hash(self.record, self.baseline, self.live, self.context),
         )

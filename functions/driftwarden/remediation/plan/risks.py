@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.plan import PlanContent, PlanRisk
@@ -93,7 +94,7 @@ def _list_follow_ups(plan: PlanContent, *, removals: bool) -> Iterator[tuple[str
     for step, (first, *others) in names.items():
         also = ""
         if others:
-            also = f", as for {len(others):,} more resource(s)"
+            also = f", as for {format_count(len(others), 'more resource')}"
         yield first, f"another step is needed after the revert{also}; {step}"
 
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from typing import Final, TypeAlias
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import Any, Final, TypeAlias, TypeVar
 
 from driftwarden.core.advice import SOURCE_ADVICE
+from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.lines import StyledLine, format_change_lines
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
@@ -13,7 +16,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.accept import AcceptPlan
-from driftwarden.remediation.model.items import PlanItem, PlannedChange
+from driftwarden.remediation.model.items import PlanItem, PlannedChange, PlannedRemoval
 from driftwarden.remediation.model.plan import (
     PlanContent,
     PlannedResource,
@@ -23,16 +26,18 @@ from driftwarden.remediation.model.plan import (
     sort_by_severity,
 )
 from driftwarden.remediation.plan.risks import list_plan_warnings
+from driftwarden.remediation.text.edits import describe_item, format_heading
 from driftwarden.remediation.text.names import (
     format_list,
     format_replace_advice,
     format_resource,
     format_stack,
 )
+from driftwarden.reports.description import FindingDetails, align_types, describe_edits
 from driftwarden.reports.next_steps import format_deletion_advice
 
 _GLYPHS: Final = {RefusalKind.UPDATE_NOT_SUPPORTED: "⊘", RefusalKind.LEFT_ALONE: "="}
-
+_T = TypeVar("_T")
 
 CommandFormatter: TypeAlias = Callable[[str, str], str]
 """Returns the shell command that selects one item, given its logical id and path."""
@@ -42,11 +47,10 @@ def render_revert_plan(
     plan: PlanContent, format_command: CommandFormatter, removals: ResourceSelector | None = None
 ) -> Iterator[StyledLine]:
     """Render a plan's warnings, items and refusals. `removals` selects the undeclared values to remove."""
-    yield StyledLine(
-        f"{format_stack(plan.ref)}: --revert plan (AWS <- {SOURCE_ADVICE[plan.ref.source].expected}), "
-        f"{format_count(len(plan.resources), 'resource')}",
-        "title",
-    )
+    title = f"{format_stack(plan.ref)}: --revert plan (live -> after the revert)"
+    if plan.resources:
+        title += f", {format_count(len(plan.resources), 'resource')}"
+    yield StyledLine(title, "title")
     yield from _render_reopened_access(plan, removals)
     for logical_id, warning in list_plan_warnings(plan, removals=removals is not None):
         yield StyledLine(f"  ! WARNING {escape_controls(logical_id)}: {escape_controls(warning)}", "warn")
@@ -85,7 +89,8 @@ def _render_removal(
     removal: RemovableResource, format_command: CommandFormatter, selector: ResourceSelector | None
 ) -> Iterator[StyledLine]:
     yield StyledLine(f"  - {format_resource(removal.logical_id, removal.type)}: undeclared values", "bad")
-    for item in removal.items:
+
+    def render_item(item: PlannedRemoval) -> Iterator[StyledLine]:
         if item.to is None:
             after: object = ABSENT
             how = f"removed by {item.how}"
@@ -93,7 +98,7 @@ def _render_removal(
             after = item.to
             how = item.how
 
-        yield from format_change_lines(item.path, item.from_, after)
+        yield from _render_values(item.path, item.from_, after)
         yield from map(StyledLine, list_item_notes(removal.logical_id, item, format_command))
         if item.cannot:
             yield StyledLine(f"        NOT removable — {escape_controls(item.cannot)}", "warn")
@@ -102,10 +107,40 @@ def _render_removal(
         elif not item.safeguard:
             yield StyledLine("        left alone without --remove-undeclared", "dim")
 
+    yield from _render_edits(removal.items, partial(describe_item, removal.resource_name), render_item)
+
+
+def _render_edits(
+    items: Iterable[_T],
+    describe: Callable[[_T], FindingDetails],
+    render: Callable[[_T], Iterable[StyledLine]],
+) -> Iterator[StyledLine]:
+    """Render the items of one resource, under one heading for each edit."""
+    # Masked paths can be equal, so the position identifies an item.
+    by_id = {str(position): item for position, item in enumerate(items)}
+    for edit in describe_edits(replace(describe(item), id=key) for key, item in by_id.items()):
+        yield StyledLine(f"    {format_heading(edit)}")
+        for finding in edit.findings:
+            yield from render(by_id[finding.id])
+        yield from (StyledLine(f"      {sentence}") for sentence in edit.sentences)
+
+
+def _render_values(path: str, before: Any, after: Any) -> Iterator[StyledLine]:
+    return format_change_lines(path, *align_types(before, after))
+
+
+def _render_accepted(finding: Finding) -> Iterator[StyledLine]:
+    return _render_values(format_path(finding.path), finding.expected, finding.live)
+
+
+def _render_refused(change: PlannedChange) -> Iterator[StyledLine]:
+    yield from _render_values(change.path, change.live, change.target)
+    yield from (StyledLine(f"        {escape_controls(text)}") for text in change.details)
+
 
 def list_item_notes(logical_id: str, item: PlanItem, format_command: CommandFormatter) -> list[str]:
-    """Return the indented lines with an item's severity, dependent changes and safeguard."""
-    notes = [*item.notes, *(dependent.description for dependent in item.dependents)]
+    """Return the indented lines with an item's details, dependent changes and safeguard."""
+    notes = [*item.details, *(dependent.description for dependent in item.dependents)]
     if item.safeguard:
         notes += [
             f"KEPT unless selected by path, because {item.safeguard}:",
@@ -129,16 +164,13 @@ def render_accept_plan(plan: AcceptPlan) -> Iterator[StyledLine]:
     ref = plan.state.ref
     drifted = [acceptance for acceptance in plan.acceptances if acceptance.findings]
     yield StyledLine(
-        f"{format_stack(ref)}: --accept plan ({SOURCE_ADVICE[ref.source].expected} <- AWS), "
+        f"{format_stack(ref)}: --accept plan (expected -> accepted), "
         f"{format_count(len(drifted), 'resource')}",
         "title",
     )
     for acceptance in plan.acceptances:
         yield StyledLine(f"  ~ {format_resource(acceptance.logical_id, acceptance.resource_type)}", "bad")
-        for finding in acceptance.findings:
-            yield from format_change_lines(format_path(finding.path), finding.expected, finding.live)
-            severity = finding.severity
-            yield StyledLine(f"        {severity.level}: {escape_controls(severity.reason)}", "warn")
+        yield from _render_edits(acceptance.findings, FindingDetails.from_finding, _render_accepted)
         for change, reason in acceptance.refused:
             yield StyledLine(
                 f"      ! {escape_controls(format_path(change.path))}: NOT accepted — "
@@ -157,9 +189,12 @@ def _render_step(
     ref: StackRef, step: PlannedResource, format_command: CommandFormatter
 ) -> Iterator[StyledLine]:
     yield StyledLine(f"  ~ {format_resource(step.logical_id, step.type)}", "bad")
-    for change in step.changes:
-        yield from format_change_lines(change.path or "put back", change.live, change.target)
+
+    def render_change(change: PlannedChange) -> Iterator[StyledLine]:
+        yield from _render_values(change.path or "put back", change.live, change.target)
         yield from map(StyledLine, list_item_notes(step.logical_id, change, format_command))
+
+    yield from _render_edits(step.changes, partial(describe_item, step.resource_name), render_change)
     for key in step.preserved:
         yield StyledLine(
             f"      = preserves the tag {escape_controls(key)}, which an AWS service wrote", "dim"
@@ -179,9 +214,7 @@ def _render_refusal(ref: StackRef, refusal: RefusedResource) -> Iterator[StyledL
         advice = f". {format_replace_advice(ref)}"
     name = f"{escape_controls(ref.name)}/{format_resource(refusal.logical_id, refusal.type)}"
     yield StyledLine(f"  {glyph} {name}: {verdict} — {escape_controls(refusal.reason)}{advice}", "warn")
-    for change in refusal.changes:
-        yield from format_change_lines(change.path, change.live, change.target)
-        yield from (StyledLine(f"        {escape_controls(note)}") for note in change.notes)
+    yield from _render_edits(refusal.changes, partial(describe_item, refusal.resource_name), _render_refused)
     yield from _render_left_alone(ref, refusal.left_alone)
 
 

@@ -16,6 +16,7 @@ from driftwarden.remediation.apply.remaining import list_remaining_drift
 from driftwarden.remediation.model.jobs import RevertResult
 from driftwarden.remediation.model.plan import RefusalKind, RefusedResource
 from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.remediation.text.edits import render_remaining
 from driftwarden.remediation.text.names import (
     format_list,
     format_replace_advice,
@@ -33,7 +34,6 @@ _STATUS_LABELS: Final = {
     RevertStatus.CHANGED: "changed since planned",
     RevertStatus.UNRESOLVABLE: "unresolvable",
 }
-_KEPT_LABEL: Final = "value(s) kept"
 _REFUSAL_LABELS: Final = {
     RefusalKind.UPDATE_NOT_SUPPORTED: "update-not-supported",
     RefusalKind.UNRESOLVABLE: "unresolvable",
@@ -89,12 +89,12 @@ def render_summary(
     counts = Counter(_STATUS_LABELS[result.status] for result in results)
     counts.update(_REFUSAL_LABELS[r.kind] for r in refusals if r.kind in _REFUSAL_LABELS)
     counts.setdefault("reverted", 0)
-    if kept > 0:
-        counts[_KEPT_LABEL] = kept
 
-    order = dict.fromkeys([*_STATUS_LABELS.values(), *_REFUSAL_LABELS.values(), _KEPT_LABEL])
+    order = dict.fromkeys([*_STATUS_LABELS.values(), *_REFUSAL_LABELS.values()])
     text = ", ".join(f"{counts[word]} {word}" for word in order if word in counts)
-    if set(counts) <= {"reverted", "left alone"}:
+    if kept:
+        text += f", {format_count(kept, 'value')} kept"
+    if not kept and set(counts) <= {"reverted", "left alone"}:
         return StyledLine(f"Revert summary: {text}", "good")
     return StyledLine(f"Revert summary: {text}", "warn")
 
@@ -104,8 +104,7 @@ def render_remaining_drift(findings: Iterable[Finding]) -> Iterator[StyledLine]:
     remaining = list_remaining_drift(findings)
     if remaining:
         yield StyledLine(f"Still drifted ({len(remaining)}):", "warn")
-    for entry in remaining:
-        yield StyledLine(f"  {entry.description}", "warn")
+    yield from (StyledLine(line, "warn") for line in render_remaining(remaining))
 
 
 def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
@@ -116,7 +115,8 @@ def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
         verb: `accept` or `revert`.
     """
     if count := sum(not finding.suppression for finding in report.findings):
-        headline = f"Nothing to {verb} with these options. --strict also covers {count} other finding(s)."
+        others = format_count(count, "other finding")
+        headline = f"Nothing to {verb} with these options. --strict also covers {others}."
         yield StyledLine(f"{format_stack(report.ref)}: {headline}", "warn")
         yield from render_not_compared(report)
         return

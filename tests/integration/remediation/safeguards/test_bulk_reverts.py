@@ -195,7 +195,7 @@ def test_plan_starts_with_the_most_severe_finding_and_shows_its_cause(sandbox: S
     )
     text = render(sandbox.plan())
     assert (
-        text.index("[CRITICAL] administrator access")
+        text.index("CRITICAL  administrator access")
         < text.index('Action: ["*"]')
         < text.index("- Policies.a-grant")
     )

@@ -80,7 +80,7 @@ def make_removal(*warnings: str, **fields: Any) -> RemovableResource:
                 "resources": [make_step("Api", follow_ups=("deploy",))],
                 "removals": [make_removal(follow_ups=("deploy",))],
             },
-            [f"{FOLLOW_UP}, as for 1 more resource(s); deploy"],
+            [f"{FOLLOW_UP}, as for 1 more resource; deploy"],
             [f"{FOLLOW_UP}; deploy"],
         ),
     ],

@@ -19,7 +19,7 @@ from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery, format_choices, is_pattern
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.gate.client import ApprovalClient
-from driftwarden.gate.documents import SHORT_ID_LENGTH
+from driftwarden.gate.documents import shorten_id
 from driftwarden.gate.messages.fields import build_stack_fields
 from driftwarden.gate.record_text import render_plan_record, render_requests, serialize_plan_record
 from driftwarden.reports.storage.keys import HISTORIES
@@ -38,7 +38,7 @@ def request_revert(options: RequestOptions) -> int:
     selection = _build_selection(gate.client, options, gate.caller_region)
     response = gate.client.request(selection, options.reason)
 
-    plan_id = response["planId"][:SHORT_ID_LENGTH]
+    plan_id = shorten_id(response["planId"])
     lines = []
     if "account" in response:
         lines.append(f"Stack {response['stack']} in {response['region']} of account {response['account']}")
@@ -47,10 +47,8 @@ def request_revert(options: RequestOptions) -> int:
     elif response["outcome"] == "alreadyOpen":
         lines.append(f"The same plan is already awaiting approval: {plan_id}")
     else:
-        resources = format_count(response["resources"], "resource")
-        counts = f"{resources} to revert, {response['removals']} with values to remove"
-        lines.append(f"Plan {plan_id} is awaiting approval ({counts}, {response['refused']} left out).")
-    lines.append(f"Review it: {_format_show_command(plan_id, options)}")
+        lines.append(f"Plan {plan_id} is awaiting approval ({_format_counts(response)}).")
+    lines.append(f"Review it: {_format_command(options, 'show', plan_id)}")
     gate.print_result(response, lines)
     return SUCCESS
 
@@ -58,6 +56,7 @@ def request_revert(options: RequestOptions) -> int:
 def show_plan(options: PlanOptions) -> int:
     """Print a plan and its status."""
     gate = _GateSession(options)
+    _refuse_finding_id(gate.client, options)
     record = gate.client.get_plan_record(options.plan_id)
     gate.print_result(serialize_plan_record(record), render_plan_record(record))
     return SUCCESS
@@ -74,6 +73,7 @@ def print_requests(options: DeploymentOptions) -> int:
 def approve_plan(options: DecisionOptions) -> int:
     """Print a plan and approve it, unless the user declines in a terminal."""
     gate = _GateSession(options)
+    _refuse_finding_id(gate.client, options)
     record = gate.client.get_plan_record(options.plan_id)
     for line in render_plan_record(record):
         gate.out.print_line(line)
@@ -84,8 +84,8 @@ def approve_plan(options: DecisionOptions) -> int:
     response = gate.client.decide(record.plan.plan_id, "approve", reason=options.reason)
     message = "Approved."
     if response["missing"]:
-        message += f" {response['missing']} more approval(s) needed."
-    message += f" Follow it: {_format_show_command(options.plan_id, options)}"
+        message += f" It needs {format_count(response['missing'], 'more approval')}."
+    message += f" Follow it: {_format_command(options, 'show', shorten_id(record.plan.plan_id))}"
     gate.print_result(response, [message])
     return SUCCESS
 
@@ -93,16 +93,18 @@ def approve_plan(options: DecisionOptions) -> int:
 def cancel_request(options: DecisionOptions) -> int:
     """Cancel a request that is waiting for approval."""
     gate = _GateSession(options)
+    _refuse_finding_id(gate.client, options)
     response = gate.client.cancel(options.plan_id, options.reason)
-    gate.print_result(response, [f"Cancelled: plan {options.plan_id}. Nothing was changed."])
+    gate.print_result(response, [f"Cancelled: plan {shorten_id(response['planId'])}. Nothing was changed."])
     return SUCCESS
 
 
 def reject_plan(options: DecisionOptions) -> int:
     """Reject a plan."""
     gate = _GateSession(options)
+    _refuse_finding_id(gate.client, options)
     response = gate.client.decide(options.plan_id, "reject", reason=options.reason)
-    gate.print_result(response, [f"Rejected: plan {options.plan_id}. Nothing was changed."])
+    gate.print_result(response, [f"Rejected: plan {shorten_id(response['planId'])}. Nothing was changed."])
     return SUCCESS
 
 
@@ -124,8 +126,31 @@ class _GateSession:
             self.out.print_line(line)
 
 
-def _format_show_command(plan_id: str, options: DeploymentOptions) -> str:
-    arguments = ["revert", "show", plan_id]
+def _format_counts(response: dict[str, Any]) -> str:
+    counts = []
+    if response["resources"]:
+        counts.append(f"{format_count(response['resources'], 'resource')} to revert")
+    if response["removals"]:
+        counts.append(f"{format_count(response['removals'], 'resource')} with values to remove")
+    if response["refused"]:
+        counts.append(f"{response['refused']:,} left out")
+    return ", ".join(counts)
+
+
+def _refuse_finding_id(client: ApprovalClient, options: PlanOptions) -> None:
+    """Raise UsageError if a finding id stands for the plan id. Its plan may have other writes too."""
+    finding_id = options.plan_id
+    if not is_finding_id(finding_id):
+        return
+    message = f"{finding_id} is the id of a finding, and this command needs that of a plan."
+    for request in client.list_requests():
+        if request.status == "open" and finding_id in (request.scope or {}).get("findings", ()):
+            message += f" Plan {shorten_id(request.plan_id)} is open for it."
+    raise UsageError(f"{message} List the requests: {_format_command(options, 'list')}")
+
+
+def _format_command(options: DeploymentOptions, *words: str) -> str:
+    arguments = ["revert", *words]
     if options.profile:
         arguments += ["--profile", options.profile]
     return format_cli_command(options.deployment, *arguments)

@@ -230,7 +230,7 @@ SECURITY_GROUP = ResourceType(
         "SecurityGroupEgress": Prop(
             read=_read_egress,
             write=_EGRESS_RULES,
-            warn=RevertWarning("traffic that only a revoked rule allows is blocked", _revokes),
+            warn=RevertWarning("connections that use a removed rule will fail", _revokes),
             owned_by=build_sibling_rule_finder("Egress"),
             detachable=True,
             element_key=format_rule_key,
@@ -244,7 +244,7 @@ SECURITY_GROUP = ResourceType(
             read=_read_ingress,
             never_defaulted=True,
             write=_INGRESS_RULES,
-            warn=RevertWarning("traffic that only a revoked rule allows is blocked", _revokes),
+            warn=RevertWarning("connections that use a removed rule will fail", _revokes),
             owned_by=build_sibling_rule_finder("Ingress"),
             detachable=True,
             element_key=format_rule_key,

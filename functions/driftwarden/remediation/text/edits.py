@@ -1,0 +1,59 @@
+"""Convert plan items and remaining drift to the entries of `reports/description.py`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.remediation.apply.remaining import RemainingDrift
+from driftwarden.remediation.model.items import PlanItem
+from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
+from driftwarden.reports.description import Entry, Excerpt, FindingDetails, ResourceName, describe_edits
+
+_MAX_LINE_LENGTH: Final = 600
+
+
+def describe_item(resource: ResourceName, item: PlanItem, finding_id: str = "") -> FindingDetails:
+    """Return the finding that a plan item undoes, without its values."""
+    # Such a reason rates the write instead of the edit, and the plan's warnings have it.
+    reason = "" if item.reason.startswith(SNAPSHOT_LABEL) else item.reason
+    return FindingDetails(
+        id=finding_id,
+        resource=resource,
+        path=item.path,
+        severity=Severity(level=item.severity or SeverityLevel.MEDIUM, rule=item.rule, reason=reason),
+        summary=item.summary,
+    )
+
+
+def format_heading(edit: Entry) -> str:
+    """Return `HIGH  port 22 is open to the internet`."""
+    return f"{edit.rating}  {edit.title}".rstrip()
+
+
+def describe_remaining(remaining: Iterable[RemainingDrift]) -> list[Entry]:
+    """Group the findings that are open after a revert."""
+    return describe_edits(
+        FindingDetails(
+            id=drift.id,
+            resource=ResourceName(drift.logical_id, drift.type, drift.physical_id, drift.construct_path),
+            path=drift.path,
+            severity=Severity(level=drift.severity, rule=drift.rule, reason=drift.reason),
+            summary=drift.summary,
+            live=Excerpt(drift.live),
+        )
+        for drift in remaining
+    )
+
+
+def render_remaining(remaining: Iterable[RemainingDrift]) -> Iterator[str]:
+    """Yield the indented lines of each edit that is open after a revert, with the ids to request next."""
+    for edit in describe_remaining(remaining):
+        yield f"  {format_heading(edit)}"
+        yield f"  {edit.resource}"
+        for finding in edit.findings:
+            value = shorten(f"{finding.path or 'the resource'} is {finding.live}", _MAX_LINE_LENGTH)
+            yield f"    {value} ({shorten(finding.id, _MAX_LINE_LENGTH)})"
+        yield from (f"    {sentence}" for sentence in edit.sentences)
