@@ -126,6 +126,7 @@ class AlertMachine(RuleBasedStateMachine):
         self.delivery = DeliveryCheck(stack, get_name)
         self.changes = ChangeCheck(stack, get_name)
         stack.is_scheduled = True
+        stack.denies_lookups = True  # The model has no authors, so no change may wait for one.
         totals["steps"] -= 1  # Invariants also run before the first step.
         stack.live["Handler"] = stack.template["Handler"] = 0
         stack.function_settings["Handler"] = "index.v0"

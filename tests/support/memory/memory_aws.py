@@ -78,6 +78,7 @@ class MemoryAws:
         self.function_settings: dict[str, Any] = {}
         self.deleted_queues: set[str] = set()
         self.fault = ""
+        self.denies_lookups = False
         self.denied: set[str] = set()
         self.empty_topics: set[str] = set()
         self.security_hub_states: list[str] = []
@@ -85,6 +86,8 @@ class MemoryAws:
 
     def call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         self._check_fault(operation, request)
+        if operation == "LookupEvents" and self.denies_lookups:
+            raise build_client_error("AccessDenied")
         if operation == "BatchImportFindings":
             self.security_hub_states += [finding["RecordState"] for finding in request["Findings"]]
         if operation == "ListSubscriptionsByTopic":
