@@ -150,7 +150,7 @@ def test_return_to_the_family_ends_the_finding_with_its_reason(estate: ToolEstat
     assert [alert["kind"] for alert in release(estate, "other", 1)] == ["drift"]
     (alert,) = release(estate, "till", 2)
     assert alert["kind"] == "resolved"
-    assert "a routine change" in estate.messages[-1]["default"]
+    assert "A routine change" in estate.messages[-1]["default"]
     assert [alert["kind"] for alert in release(estate, "other", 1)] == ["drift"]
 
 

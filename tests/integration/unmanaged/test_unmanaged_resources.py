@@ -134,7 +134,7 @@ def test_finding_ends_and_the_placeholder_leaves_the_fleet(fleet: CreationFleet,
     else:
         fleet.account.deploy("Jobs", Role=role)
     (alert,) = fleet.run_hours(1)
-    assert f"the resource was {end}" in alert["text"]
+    assert f"The resource was {end}" in alert["text"]
     assert (fleet.run_hours(), fleet.levels) == ([], {})
     assert b"no_stack" not in fleet.account.objects["fleets/all/inventory.json"]
     fleet.run(hours=72)

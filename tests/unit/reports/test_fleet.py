@@ -146,11 +146,12 @@ def test_total_does_not_call_an_unscanned_stack_clean() -> None:
     assert describe_total(report) == "No open findings, but not everything could be checked."
 
 
-def test_policy_that_lost_a_grant_is_partly_undone(timeline: ScanTimeline) -> None:
+def test_only_a_policy_that_lost_a_grant_is_partly_undone(timeline: ScanTimeline) -> None:
     grants = [
         {"Effect": "Allow", "Principal": {"AWS": digit * 12}, "Action": "sts:AssumeRole"} for digit in "89"
     ]
-    for statements in (grants, grants[:1]):
+    renamed = [grant | {"Sid": f"S{number}"} for number, grant in enumerate(grants)]
+    for statements in (grants, renamed, renamed, grants[:1]):
         change = Difference(
             path=("AssumeRolePolicyDocument",), expected={"Statement": []}, live={"Statement": statements}
         )

@@ -244,7 +244,8 @@ class TrackedFinding:
     @property
     def is_partly_undone(self) -> bool:
         """Whether it is an open policy whose last edit only removed some of the added access."""
-        return self.is_open and self.value.grants is not None and bool(self.value.grants.narrowed_from)
+        grants = self.value.grants
+        return self.is_open and grants is not None and bool(grants.narrowed_from) and not grants.is_equivalent
 
     @property
     def resource_name(self) -> ResourceName:

@@ -31,13 +31,15 @@ class Grants:
     Attributes:
         rest: Hash of everything else in the live value; empty if a part of it is masked.
         added: Those of `hashes` that the finding's previous value lacked.
-        narrowed_from: The `live_hash` of the previous value, if this one only has fewer grants.
+        narrowed_from: The `live_hash` of the previous value, if this one has the same or fewer grants.
+        is_equivalent: It has the same grants. For example, only a `Sid` changed.
     """
 
     hashes: tuple[HexHash, ...]
     rest: HexHash = ""
     added: tuple[HexHash, ...] = ()
     narrowed_from: HexHash = ""
+    is_equivalent: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
