@@ -10,6 +10,7 @@ from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError, field_
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.formatting.validation import describe_field, describe_problem
 from driftwarden.core.model import StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredRecord
@@ -106,5 +107,6 @@ class ScannerEnvironment(DeploymentEnvironment):
 def format_validation_error(error: ValidationError) -> str:
     """Format a validation error as `field: reason` pairs, without the input values."""
     return "; ".join(
-        f"{'.'.join(map(str, detail['loc'])) or 'input'}: {detail['msg']}" for detail in error.errors()
+        f"{describe_field(detail['loc']) or 'input'}: {describe_problem(detail['type'], detail['msg'])}"
+        for detail in error.errors()
     )

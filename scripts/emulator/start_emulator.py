@@ -1,7 +1,7 @@
-"""Start MiniStack with two additions.
+"""Start MiniStack with three additions.
 
 A Lambda worker survives a handler error, as it does on AWS. CloudTrail gets the operation `AddRecord`, with
-which `event_history.py` records edits.
+which `event_history.py` records edits. `ListStacks` returns the `ParentId` of a nested stack.
 """
 
 from __future__ import annotations
@@ -15,7 +15,8 @@ from typing import Any
 
 from ministack.app import main
 from ministack.core import lambda_runtime as runtime
-from ministack.services import cloudtrail
+from ministack.services import cloudformation, cloudtrail
+from ministack.services.cloudformation import handlers
 
 ERROR_STATUS = '{"status": "error", "error": str(e), "trace"'
 OK_STATUS = ERROR_STATUS.replace('"error"', '"ok"', 1)
@@ -45,11 +46,22 @@ def add_record(record: dict[str, Any]) -> Any:
     return cloudtrail._ok({})
 
 
+def list_stacks(parameters: Any) -> Any:
+    """Add `ParentId` to the summaries of nested stacks (CloudFormation API Reference, "StackSummary")."""
+    status, headers, body = handlers._list_stacks(parameters)
+    for stack in list(cloudformation._stacks.values()):
+        if parent := cloudformation._stacks.get(stack.get("_parent_stack_name", "")):
+            field = f"<StackId>{stack['StackId']}</StackId>"
+            body = body.replace(field.encode(), f"{field}<ParentId>{parent['StackId']}</ParentId>".encode())
+    return status, headers, body
+
+
 if __name__ == "__main__":
     assert ERROR_STATUS in runtime._PYTHON_WORKER_SCRIPT
     runtime._PYTHON_WORKER_SCRIPT = runtime._PYTHON_WORKER_SCRIPT.replace(ERROR_STATUS, OK_STATUS)
     runtime.Worker.invoke = invoke
     cloudtrail._DISPATCH["AddRecord"] = add_record
+    handlers._ACTION_HANDLERS["ListStacks"] = list_stacks
     if denial_log := os.environ.get("IAM_DENIAL_LOG"):
         runpy.run_path(str(Path(__file__).with_name("iam_enforcement.py")))["install"](Path(denial_log))
     main()

@@ -25,7 +25,7 @@ def gate(deployed: Callable[[Emulator], Deployment]) -> Iterator[GateDriver]:
 def assert_quiet(gate: GateDriver) -> None:
     result = gate.run_cli("scan", ORDERS)
     assert result.status == 0, result.output
-    assert result.out.count("No new alert was sent") == 2, "one line for the stack, one for its nested stack"
+    assert result.out.count("no drift detected") == 2, "one line for the stack, one for its nested stack"
 
 
 def test_update_is_quiet_and_an_edit_is_reverted_after_approval(gate: GateDriver) -> None:

@@ -11,7 +11,7 @@ import re
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from enum import StrEnum
 from functools import partial, wraps
 from pathlib import Path
@@ -21,7 +21,7 @@ import click
 from click.core import ParameterSource
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.errors import UsageError
+from driftwarden.core.errors import DriftwardenError, UsageError
 from driftwarden.core.model import REGION_PATTERN, SeverityLevel, SourceKind
 from driftwarden.core.stack_query import ALL_REGIONS
 
@@ -153,11 +153,26 @@ def pass_options(options_class: type[OptionsT]) -> Callable[[Callable[[OptionsT]
     def decorate(command: Callable[[OptionsT], int]) -> Callable[..., int]:
         @wraps(command)
         def run(**values: Any) -> int:
-            return command(options_class(**values))
+            try:
+                return command(options_class(**values))
+            except DriftwardenError as error:
+                _prepend_policy(error)
+                raise
 
         return run
 
     return decorate
+
+
+def _prepend_policy(error: DriftwardenError) -> None:
+    """Start the error of a denied request with the policy that the running command needs."""
+    # Imported here, because it loads botocore.
+    from driftwarden.cli.policies import advise_on_denial
+
+    context = click.get_current_context()
+    command = context.command_path.partition(" ")[2]
+    if advice := advise_on_denial(command, str(error), reverts=bool(context.params.get("revert"))):
+        error.args = (advice, *error.args)
 
 
 def _combine_options(*options: Callable[[F], F]) -> Callable[[F], F]:
@@ -203,13 +218,17 @@ def parse_severity(
     return SeverityLevel(value)
 
 
-def parse_expiry(context: click.Context, parameter: click.Parameter, value: datetime | None) -> str:
+def parse_expiry(context: click.Context, parameter: click.Parameter, value: str | None) -> str:
     """Return the last day as YYYY-MM-DD, or "" if there is none."""
     if value is None:
         return ""
-    if value.date() < datetime.now(UTC).date():
+    try:
+        day = date.fromisoformat(value)
+    except ValueError:
+        raise click.BadParameter("use a date such as 2030-01-31.") from None
+    if day < datetime.now(UTC).date():
         raise click.BadParameter("the date is in the past.")
-    return value.date().isoformat()
+    return day.isoformat()
 
 
 names_argument = click.argument("names", nargs=-1, metavar="[STACK|ID|ACCOUNT]...")
@@ -345,7 +364,6 @@ def _check_folder(context: click.Context, parameter: click.Parameter, file: Path
 response_options = _combine_options(
     click.option(
         "--expires",
-        type=click.DateTime(["%Y-%m-%d"]),
         metavar="YYYY-MM-DD",
         callback=parse_expiry,
         help="The last day (UTC) on which this applies.",

@@ -105,6 +105,7 @@ def create_session(
     """
     invocation = get_invocation()
     out = invocation.create_output(json=prints_document)
+    click.get_current_context().call_on_close(out.print_deferred_notes)
     if options.verbose:
         out.enable_debug_logging()
     if options.region:

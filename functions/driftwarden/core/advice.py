@@ -45,7 +45,7 @@ class SourceAdvice:
         recreate: How to recreate a deleted resource. `{stack}` is the stack's name.
         account_commands: The commands that need a role in the stack's own account.
         replace: What to do about a value that a revert cannot write.
-        accept_prompt: Asks whether to accept `{count}` values of `{stack}`.
+        accept_prompt: Asks whether to accept `{values}`, such as `2 values`, of `{stack}`.
         accepted: Confirms that.
     """
 
@@ -70,8 +70,8 @@ SOURCE_ADVICE: Final = {
         account_commands=("drift", "accept", "ignore"),
         replace="change the property in the template and run `cdkd deploy --replace`, which may recreate the "
         "resource without its data",
-        accept_prompt="Write {count} value(s) into the state of {stack}",
-        accepted="State updated: {stack}, {count} value(s) accepted",
+        accept_prompt="Write {values} into the state of {stack}",
+        accepted="State updated: {stack}, {values} accepted",
     ),
     SourceKind.CLOUDFORMATION: SourceAdvice(
         options=("--source", SourceKind.CLOUDFORMATION.value),
@@ -80,8 +80,8 @@ SOURCE_ADVICE: Final = {
         account_commands=("drift",),
         replace="change the property in the template and deploy, which may recreate the resource without "
         "its data",
-        accept_prompt="Accept {count} value(s) of {stack}, without changing its template",
-        accepted="{stack}: {count} value(s) accepted. CloudFormation does not know the accepted values and "
+        accept_prompt="Accept {values} of {stack}, without changing its template",
+        accepted="{stack}: {values} accepted. CloudFormation does not know the accepted values and "
         "may overwrite them; to keep them, put them into the template",
     ),
 }

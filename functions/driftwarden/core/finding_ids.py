@@ -48,6 +48,11 @@ def is_finding_id(text: str) -> bool:
     return bool(re.fullmatch(FINDING_ID_PATTERN, text))
 
 
+def is_id_part(text: str) -> bool:
+    """Return whether an argument looks like a part of one half of a finding id, and not like an account."""
+    return bool(re.fullmatch(r"(?!\d{12}$)[0-9a-f]{8,24}", text))
+
+
 def is_short_id(text: str) -> bool:
     """Return whether a finding id lacks its last digits."""
     return len(text.partition("-")[2]) < _FINDING_DIGITS

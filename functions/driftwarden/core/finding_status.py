@@ -41,12 +41,6 @@ class ChangeActor:
         """The names with any doubt, such as `probably alice (role Admin)` or `possibly alice or bob`."""
         return _QUALIFIERS[self.certainty] + " or ".join((self.name, *self.others))
 
-    @property
-    def description(self) -> str:
-        """A one-line summary such as `alice (role Admin): PutRolePolicy at ..., console [exact]`."""
-        text = f"{self.name}: {self.event} at {self.time}, {self.tool} [{self.certainty}]"
-        return _QUALIFIERS[self.certainty] + ", or ".join((text, *self.others))
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FindingStatus:

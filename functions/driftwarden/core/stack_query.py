@@ -9,7 +9,7 @@ from fnmatch import fnmatchcase
 from typing import Final
 
 from driftwarden.core.errors import UsageError
-from driftwarden.core.finding_ids import describe_unknown_id, is_finding_id, is_stack_of
+from driftwarden.core.finding_ids import describe_unknown_id, is_finding_id, is_id_part, is_stack_of
 from driftwarden.core.formatting.names import format_untrusted, join_names, suggest_names
 from driftwarden.core.model import StackId
 
@@ -76,8 +76,8 @@ class StackQuery:
         elsewhere = [stack for stack in set(known) if self._matches_name(stack) and not self.allows(stack)]
         if elsewhere:
             return f"Did you mean: {format_choices(elsewhere)}?"
-        if re.fullmatch(r"[0-9a-f]{8,12}", self.name):
-            return "If this is the start of a finding id, copy the complete id."
+        if is_id_part(self.name):
+            return "If this is a part of a finding id, copy the complete id, on both sides of its hyphen."
         if not known:
             return ""
         return suggest_names(self.name, {stack.name for stack in known}, "The stacks are")

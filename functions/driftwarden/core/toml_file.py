@@ -9,6 +9,7 @@ from typing import TypeVar
 from pydantic import BaseModel, ValidationError
 
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.formatting.validation import describe_field, describe_problem
 
 M = TypeVar("M", bound=BaseModel)
 
@@ -39,8 +40,9 @@ def parse_toml(text: str, model: type[M], *, source: str, example: str) -> M:
 def _format_errors(source: str, text: str, error: ValidationError, example: str) -> list[str]:
     messages = []
     for detail in error.errors(include_url=False):
-        key = ".".join(str(part) for part in detail["loc"])
-        reason = _describe_error(detail["type"], detail["msg"], key.rpartition(".")[2], example)
+        key = describe_field(detail["loc"])
+        name = describe_field(detail["loc"][-1:])
+        reason = _describe_error(detail["type"], detail["msg"], name, example)
         location = f"{source}:{find_line(text, detail['loc'])}"
         if key:
             location += f": {key}"
@@ -53,7 +55,7 @@ def _describe_error(kind: str, message: str, name: str, example: str) -> str:
         return f"no such setting; {example} shows all of them"
     if kind == "list_type":
         return f"expected a list; write each table under its own [[{name}]] header, or values in brackets"
-    return message.removeprefix("Value error, ")
+    return describe_problem(kind, message)
 
 
 def find_line(text: str, loc: tuple[int | str, ...]) -> int:

@@ -14,7 +14,8 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import ABSENT
 from driftwarden.predeploy.report import DeployVerdict, Prediction, StackPrediction
-from driftwarden.reports.display import format_location, format_suppression, get_sides
+from driftwarden.reports.description import describe_suppression
+from driftwarden.reports.display import format_location, get_sides
 from driftwarden.reports.formats.markdown import escape_markup, format_code_span, format_list, format_table
 
 
@@ -152,7 +153,7 @@ def _format_value(value: Any, limit: int = _MAX_VALUE_LENGTH) -> str:
 def _describe_kind(item: Prediction) -> str:
     suppression = item.finding.suppression
     if suppression:
-        return f"{item.finding.kind}, {format_suppression(suppression)}"
+        return f"{item.finding.kind}, {describe_suppression(suppression)}"
     return item.finding.kind.value
 
 

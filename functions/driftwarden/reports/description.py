@@ -23,7 +23,7 @@ from typing import Any, Final
 from driftwarden.compare.severity.leaf_ratings import DEFAULT_SEVERITY
 from driftwarden.core.construct_paths import shorten_path
 from driftwarden.core.finding_status import CERTAINTIES, Certainty, ChangeActor, format_earlier_writers
-from driftwarden.core.findings import Finding, ResourceResult, Suppression, SuppressionKind
+from driftwarden.core.findings import Finding, Kind, ResourceResult, Suppression, SuppressionKind
 from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
@@ -52,6 +52,11 @@ _STATEMENTS_LENGTH: Final = 450
 """A second statement is left out beyond this, so that a page still has room for the author."""
 _MAX_NAMES: Final = 4
 _AUTHOR_PREFIXES: Final = {"exact": "by", "operation": "probably by", "resource only": "possibly by"}
+_KINDS: Final = {
+    Kind.UNDECLARED: "not in the template",
+    Kind.ADDITION: "declared by no stack",
+    Kind.TEMPLATE_MISMATCH: "unchanged since the deploy",
+}
 _SUPPRESSION_VERBS: Final = {
     SuppressionKind.RULE: "ignored",
     SuppressionKind.ACCEPTANCE: "accepted",
@@ -105,6 +110,7 @@ class FindingDetails:
         path: The printed path; empty for a deleted resource.
         summary: The result of `summarize_finding`.
         expected: A JSON value, an `Excerpt`, or ABSENT. So is `live`. An ended finding has neither.
+        snapshot_at: When the snapshot with the expected value was taken, if the value comes from one.
         differences: Stand for long values, such as `added {"Effect":...}`. `more_differences` counts others.
         policy_diff: The lines of `format_diff`, if the values are only excerpts of a policy.
         other_accounts: The AWS accounts that only the live value names.
@@ -126,6 +132,8 @@ class FindingDetails:
     summary: str
     expected: Any = ABSENT
     live: Any = ABSENT
+    kind: Kind = Kind.MODIFIED
+    snapshot_at: str = ""
     differences: Sequence[str] = ()
     more_differences: int = 0
     policy_diff: str = ""
@@ -158,6 +166,8 @@ class FindingDetails:
             summary=summarize_finding(finding),
             expected=finding.expected,
             live=finding.live,
+            kind=finding.kind,
+            snapshot_at=finding.since,
             suppression=finding.suppression,
         )
         status = finding.status
@@ -337,6 +347,14 @@ def describe_author(names: Sequence[str], certainty: Certainty) -> str:
     return escape_controls(f"{_AUTHOR_PREFIXES[certainty]} {' or '.join(shown)}")
 
 
+def describe_actor(actor: str) -> str:
+    """Return `probably by bob` for `probably bob`, which is how the event log stores an author."""
+    qualifier, _, names = actor.partition(" ")
+    if qualifier in ("probably", "possibly") and names and not names.startswith("("):
+        return escape_controls(f"{qualifier} by {names}")
+    return escape_controls(f"by {actor}")
+
+
 def describe_write(who: ChangeActor) -> str:
     """Return `probably by bob (role Admin), 2026-12-30 08:23 UTC, with PutRolePolicy`."""
     author = describe_author([who.name, *who.others], who.certainty)
@@ -372,6 +390,14 @@ def describe_suppression(suppression: Suppression) -> str:
         # The reason is free text. Quotes keep it apart from our own statements.
         text += f": {format_json(shorten_middle(suppression.reason, _TEXT_LENGTH))}"
     return escape_controls(text)
+
+
+def describe_baseline(finding: FindingDetails) -> str:
+    """Say what a value was compared with, as in `not in the template`. Empty for a declared value."""
+    parts = [_KINDS.get(finding.kind, "")]
+    if finding.snapshot_at:
+        parts.append(f"changed since the snapshot of {format_time(finding.snapshot_at)}")
+    return ", ".join(filter(None, parts))
 
 
 def describe_change(finding: FindingDetails) -> str:

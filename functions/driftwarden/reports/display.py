@@ -1,4 +1,4 @@
-"""The wording, order and summaries of findings, shared by all formats and alerts.
+"""The order and the summaries of findings and gaps. `description.py` has the wording of an edit.
 
 Terms:
 - Addition, child: something attached to a resource that no stack declares, such as a subscription.
@@ -13,21 +13,20 @@ from typing import Any, Final
 
 from driftwarden.core.exit_codes import get_not_compared_cause
 from driftwarden.core.fallback import fall_back_to
-from driftwarden.core.finding_status import append_earlier_writers
 from driftwarden.core.findings import (
     Finding,
     Gap,
     GapCause,
     Kind,
     ResourceResult,
-    Suppression,
-    SuppressionKind,
 )
 from driftwarden.core.formatting.change_summary import format_change_summary, summarize_change
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, SeverityLevel, StackRef
+from driftwarden.reports.description import Entry, FindingDetails, describe_suppression
+from driftwarden.reports.sentence import summarize_finding
 
 SIDES: Final = ("expected", "live")
 IDENTIFIER_LABELS: Final = {
@@ -39,12 +38,6 @@ MAX_CHILDREN: Final = 25
 """Output for people lists this many additions per collection, and counts the rest."""
 
 _MAX_LIST_ELEMENTS: Final = 3
-_SUPPRESSION_VERBS: Final = {
-    SuppressionKind.RULE: "ignored",
-    SuppressionKind.ACCEPTANCE: "accepted",
-    SuppressionKind.OTHER_STACK: "declared",
-    SuppressionKind.NOT_SELECTED: "ignored",
-}
 _MAX_NAMED_GAPS: Final = 3
 
 
@@ -112,21 +105,15 @@ def format_location(finding: Finding) -> str:
     return finding.logical_id
 
 
-def format_id(finding_id: str) -> str:
-    """Format `, id ID` to append to a line, or "" for a finding without an id."""
-    if not finding_id:
-        return ""
-    return f", id {finding_id}"
-
-
 def format_title(finding: Finding) -> str:
-    """Format `Orders:VisibilityTimeout (modified)`."""
-    return escape_controls(f"{format_location(finding)} ({finding.kind})")
+    """Format `Orders: VisibilityTimeout changed from 30 to 60`."""
+    return escape_controls(f"{finding.logical_id}: {summarize_finding(finding)}")
 
 
 def describe_missing_values(finding: Finding) -> str:
     """Return the text that replaces a finding's values if they cannot be formatted."""
-    return f"the values of {format_title(finding)} could not be shown; see the JSON report"
+    location = escape_controls(format_location(finding))
+    return f"the values of {location} could not be shown; see the JSON report"
 
 
 @fall_back_to(describe_missing_values)
@@ -140,13 +127,13 @@ def format_difference(finding: Finding) -> str:
 
 
 def format_description(stack: StackRef, finding: Finding) -> str:
-    """Describe a finding in two sentences, for tools that show it without its stack."""
-    difference = format_difference(finding)
-    reason = finding.severity.reason
-    text = f"{format_title(finding)} in stack {stack.name} ({stack.region})"
-    if difference:
-        text += f": {difference}"
-    return f"{text}. {reason[:1].upper()}{reason[1:]}."
+    """Describe a finding and its values, for tools that show it without its stack."""
+    entry = Entry([FindingDetails.from_finding(finding)])
+    location = escape_controls(format_location(finding))
+    sentences = [f"{location} in stack {stack.name} ({stack.region}): {entry.title}.", entry.reason]
+    if difference := format_difference(finding):
+        sentences.append(f"Values: {difference}")
+    return " ".join(filter(None, sentences))
 
 
 def format_levels(levels: Iterable[SeverityLevel]) -> str:
@@ -162,42 +149,18 @@ def format_gap_count(count: int) -> str:
     return f"{count:,} resources or values"
 
 
-def format_rule_ids(finding: Finding) -> str:
+def format_rule_ids(finding: Finding | FindingDetails) -> str:
     """Format the severity rule and its controls, such as `L-TRAIL, CloudTrail.1`."""
     return ", ".join((finding.severity.rule, *finding.severity.controls))
-
-
-def format_actor(finding: Finding) -> str:
-    """Format the CloudTrail attribution on one line, or return "" if there is none."""
-    status = finding.status
-    if status is None:
-        return ""
-    text = ""
-    if status.who:
-        text = status.who.description
-    return escape_controls(append_earlier_writers(text, status.earlier_writers))
-
-
-def format_suppression(suppression: Suppression) -> str:
-    """Format `accepted by ARN at TIME until DATE (reason)`, omitting the parts that are not set."""
-    if tool := suppression.managed_by:
-        return escape_controls(f"a routine change in a stack managed by {tool} ({suppression.reason})")
-    if suppression.recheck_at:
-        return f"{suppression.reason}, checked again after {suppression.recheck_at}"
-    parts = {"by": suppression.by, "at": suppression.at, "until": suppression.expires}
-    text = "".join(f" {word} {value}" for word, value in parts.items() if value)
-    if suppression.author:
-        text += f" as a value of role {suppression.author}"
-    if suppression.reason:
-        text += f" ({suppression.reason})"
-    return escape_controls(f"{_SUPPRESSION_VERBS[suppression.kind]}{text}")
 
 
 def format_suppressed(finding: Finding) -> str:
     """Format a suppressed finding on one line, with its severity and what suppresses it."""
     cause = ""
     if finding.suppression:
-        cause = format_suppression(finding.suppression)
+        cause = describe_suppression(finding.suppression)
+        if finding.suppression.pins_value:  # `accept --ignore-file` writes such a rule.
+            cause = cause.replace("ignored", "accepted", 1)
     path = escape_controls(format_path(finding.path))
     return f"{format_resource(finding)} {path}: {cause} [{finding.severity.level}]"
 

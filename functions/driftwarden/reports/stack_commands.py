@@ -7,6 +7,7 @@ second person approves. `accept` tolerates one live value, and `ignore` adds a r
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
@@ -14,12 +15,14 @@ from typing import Final
 from driftwarden.compare.severity.revert_concerns import is_plain_weakening
 from driftwarden.core.advice import (
     DEFAULT_DEPLOYMENT,
+    PROPOSED_RULE_FILE,
     REPLACE_LEAKED_KEY,
     SOURCE_ADVICE,
     format_cli_command,
     format_stack_command,
 )
 from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.managed_stacks import ManagingTool, find_managing_tool
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
@@ -52,6 +55,7 @@ class StackCommands:
     `options` select its state and credentials. `gate` is the deployment that approves its reverts, if any.
     `account` is set if a scanner watches the stack. `is_own` marks a stack of a Driftwarden deployment.
     `failed_status` is set for a failed stack. Then no step offers a revert, `accept`, `keep` or a deploy.
+    `needs_rule_file` is set if `accept` and `ignore` have neither a bucket nor a file to write to.
     """
 
     ref: StackRef
@@ -62,6 +66,7 @@ class StackCommands:
     account: str = ""
     is_own: bool = False
     failed_status: str = ""
+    needs_rule_file: bool = False
 
     @classmethod
     def from_scan_report(cls, document: ScanReport) -> StackCommands:
@@ -71,7 +76,9 @@ class StackCommands:
         options = list_state_options(ref, document.state, document.account)
         commands = cls(ref, options).with_origin(document.state)
         if scanner is None:
-            return commands
+            # Only the CLI's scans have no id. cdkd's state bucket can store rules without a deployment.
+            is_unwatched = not document.scan_id
+            return replace(commands, needs_rule_file=is_unwatched and ref.source is not SourceKind.CDKD)
         if scanner.has_gate:
             commands = replace(commands, gate=scanner.deployment)
         return replace(
@@ -152,8 +159,10 @@ class StackCommands:
             yield NextStep("Ignore", self.format_suppress_command("ignore", finding))
         yield NextStep("Details", format_cli_command(self.deployment, "explain", finding.id))
 
-    def iter_remediation_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
-        """Yield the ways to undo or keep the first findings. No command acts on more than one finding.
+    def iter_remediation_steps(
+        self, findings: Sequence[Finding], same_edit: Sequence[str] = ()
+    ) -> Iterator[NextStep]:
+        """Yield the ways to undo or keep the first findings.
 
         A failed stack gets only advice on recovery and repair. For any other, the order is: deletions that no
         revert undoes, the commands of each other finding, the gate's input, and where to find the remaining
@@ -161,6 +170,7 @@ class StackCommands:
 
         Args:
             findings: Unsuppressed findings, most important first.
+            same_edit: The ids of findings that are reverted together. Any other command acts on one finding.
         """
         if self.failed_status:
             yield from self._iter_failure_steps(findings)
@@ -181,7 +191,7 @@ class StackCommands:
                 name = _format_name(finding)
                 yield NextStep(f"To accept {name}", self.format_suppress_command("accept", finding))
             else:
-                yield from self._iter_finding_steps(finding)
+                yield from self._iter_finding_steps(finding, same_edit)
 
         revertible = [item for item in with_commands if item.revertible]
         if revertible and self.gate and not tool:
@@ -215,13 +225,28 @@ class StackCommands:
         if not all(finding.severity.is_leaked_key for finding in findings):
             yield NextStep(REPAIR_ADVICE.format(status=self.failed_status))
 
-    def _iter_finding_steps(self, finding: Finding) -> Iterator[NextStep]:
+    def _iter_revert_steps(self, finding: Finding, same_edit: Sequence[str]) -> Iterator[NextStep]:
         name = _format_name(finding)
-        if finding.revertible and self.gate:
-            yield NextStep(f"To ask an approver to undo {name}", format_revert_request(self.gate, finding.id))
+        others = []
+        if finding.id in same_edit:
+            others = [other for other in same_edit if other != finding.id]
+        if others:
+            name += f" and {format_count(len(others), 'more value')}"
+        if self.gate:
+            request = format_revert_request(self.gate, finding.id, *others)
+            yield NextStep(f"To ask an approver to undo {name}", self._add_profile(request))
+        text = f"To undo {name} with your own permissions (shows a plan and asks first)"
+        yield NextStep(text, self.format_revert(finding, *others), is_secondary=bool(self.gate))
+
+    def _add_profile(self, command: str) -> str:
+        """`revert` and `scan` address only the deployment, so they take none of the other options."""
+        profile = [shlex.quote(option) for option in self.options if option.startswith("--profile=")]
+        return " ".join([command, *profile])
+
+    def _iter_finding_steps(self, finding: Finding, same_edit: Sequence[str]) -> Iterator[NextStep]:
+        name = _format_name(finding)
         if finding.revertible:
-            text = f"To undo {name} with your own permissions (shows a plan and asks first)"
-            yield NextStep(text, self.format_revert(finding), is_secondary=bool(self.gate))
+            yield from self._iter_revert_steps(finding, same_edit)
         else:
             yield NextStep(
                 f"A revert cannot restore {name}, because the earlier value is not recorded. Restore it by "
@@ -253,14 +278,15 @@ class StackCommands:
 
     def format_revert(self, finding: Finding, *others: str) -> str:
         """Return the command that reverts a finding, and any `others`, with the caller's permissions."""
-        options = [word for name in (finding.id, *others) for word in ("--only", name)]
-        return self.format_drift("--revert", *options)
+        return self._format_drift([finding.id, *others], ["--revert"])
 
     def format_suppress_command(self, verb: str, finding: Finding, reason: str = "") -> str:
         """Return an `accept` or `ignore` command. Both show the change and ask first."""
         arguments = [verb, finding.id]
         if verb == "ignore":
             arguments += self._list_ignore_limits(finding)
+        if self.needs_rule_file:
+            arguments += ["--ignore-file", PROPOSED_RULE_FILE]
         return format_cli_command(
             self.deployment, *arguments, "--reason", reason or _SUPPRESS_REASONS[verb], *self.options
         )
@@ -276,18 +302,22 @@ class StackCommands:
 
     def format_stack_command(self, verb: str) -> str:
         """Return a `scan` or `explain` command for the stack."""
-        return format_stack_command(self.deployment, verb, StackId.from_ref(self.ref, self.account))
+        stack = StackId.from_ref(self.ref, self.account)
+        return self._add_profile(format_stack_command(self.deployment, verb, stack))
 
     def format_drift(self, *arguments: str) -> str:
-        """Return a `drift` command that compares as the scanner does."""
-        words = ["drift", self.ref.name]
+        """Return a `drift` command that compares the stack as the scanner does."""
+        return self._format_drift([self.ref.name], [*arguments, *SOURCE_ADVICE[self.ref.source].options])
+
+    def _format_drift(self, targets: Sequence[str], arguments: Sequence[str]) -> str:
+        words = ["drift", *targets]
         if self.ref.source is SourceKind.CDKD:
             words.append("--strict")
         words += arguments
         if self.ignores_undeclared:
             words += ["--undeclared", "ignore"]
-        words += ["--stack-region", self.ref.region, *SOURCE_ADVICE[self.ref.source].options, *self.options]
-        return format_cli_command(self.deployment, *words)
+        # An id is a hash. Without the region, the stacks of every region might have to be listed.
+        return format_cli_command(self.deployment, *words, "--stack-region", self.ref.region, *self.options)
 
 
 def _can_suppress(finding: Finding) -> bool:

@@ -15,10 +15,17 @@ from driftwarden.core.formatting.lines import Style, StyledLine, format_change_l
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Outcome, SeverityLevel
+from driftwarden.core.model import ABSENT, Outcome, SeverityLevel
+from driftwarden.reports.description import (
+    Entry,
+    FindingDetails,
+    align_types,
+    describe_baseline,
+    describe_edits,
+    omit_repeated,
+)
 from driftwarden.reports.display import (
     format_gap,
-    format_id,
     format_resource,
     format_rule_ids,
     format_suppressed,
@@ -43,6 +50,7 @@ SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {
     SeverityLevel.MEDIUM: "warn",
     SeverityLevel.LOW: "dim",
 }
+MARKS: Final = "Marks: ~ drifted, +/- expected -> live, + added, - removed, . hidden, ! warning"
 
 
 def format_report(
@@ -75,18 +83,19 @@ def format_report(
 def _format_findings(
     report: StackReport, findings: Iterable[Finding], width: int, *, verbose: bool = False
 ) -> Iterator[StyledLine]:
-    """List unsuppressed findings by resource, under the resource's highest severity."""
+    """List the entries of the unsuppressed findings by resource, the most severe first."""
     shown, summaries = summarize_children(sort_findings(findings))
     resources = {resource.logical_id: resource for resource in report.resources}
-    level = None
     for logical_id, group in group_by(shown, lambda finding: finding.logical_id).items():
-        if group[0].severity.level is not level:
-            level = group[0].severity.level
-            yield StyledLine(f"  {level.value.upper()}", SEVERITY_STYLES[level])
         yield from _format_heading(resources[logical_id])
-        for finding in group:
-            yield from format_finding(finding, width, verbose=verbose)
-    yield from (StyledLine(f"  + {text}; --format jsonl lists all", "warn") for text in summaries)
+        for entry in describe_edits(map(FindingDetails.from_finding, group)):
+            yield from format_entry(entry, width, verbose=verbose)
+    yield from map(format_omitted, summaries)
+
+
+def format_omitted(summary: str) -> StyledLine:
+    """Format a line of `summarize_children`."""
+    return StyledLine(f"  + {summary}; --format jsonl lists all", "warn")
 
 
 def _format_heading(resource: ResourceResult) -> Iterator[StyledLine]:
@@ -98,30 +107,49 @@ def _format_heading(resource: ResourceResult) -> Iterator[StyledLine]:
         yield StyledLine(f"  ~ {format_resource(resource)}", "warn")
     for label, value in (("physical id", resource.physical_id), ("construct", resource.construct_path)):
         if value:
-            yield StyledLine(f"      {label}: {escape_controls(value)}", "dim")
+            yield StyledLine(f"    {label}: {escape_controls(value)}", "dim")
 
 
-def format_finding(finding: Finding, width: int = 0, *, verbose: bool = False) -> Iterator[StyledLine]:
-    """Yield a finding's values, and then a line such as `medium: behaviour may differ, id ID`.
+def format_entry(
+    entry: Entry, width: int = 0, *, verbose: bool = False, shows_ids: bool = True
+) -> Iterator[StyledLine]:
+    """Yield an edit's title, each value with its id, and then the reason and the author.
 
-    That line names the kind, unless it is the usual one. `verbose` adds the rule codes and every kind.
+    `verbose` adds the rule codes, and the kind of each finding.
     """
-    if finding.path:
-        yield from format_change_lines(format_path(finding.path), finding.expected, finding.live, width)
-    severity = finding.severity
-    text = f"{severity.level}: {severity.reason}"
+    title = f"    {entry.rating}  {entry.title}"
     if verbose:
-        text += f" [{format_rule_ids(finding)}]"
-    notes = []
-    if verbose or finding.kind is not Kind.MODIFIED:
-        notes.append(str(finding.kind))
-    if finding.since:
-        notes.append(f"changed since the snapshot of {finding.since}")
-    if notes:
-        text += f" ({', '.join(notes)})"
-    yield StyledLine(
-        f"        {escape_controls(text)}{format_id(finding.id)}", SEVERITY_STYLES[severity.level]
-    )
+        title += f" [{escape_controls(format_rule_ids(entry.findings[0]))}]"
+    yield StyledLine(title, SEVERITY_STYLES[entry.level])
+    for finding in entry.findings:
+        yield from _format_values(finding, width)
+        facts = [describe_baseline(finding)]
+        if shows_ids and finding.id:
+            facts.insert(0, f"id {finding.id}")
+        if verbose:
+            facts.append(f"[{finding.kind}]")
+        if text := "  ".join(filter(None, facts)):
+            yield StyledLine(f"        {text}", "dim")
+    for sentence in entry.sentences:
+        yield StyledLine(f"      {sentence}")
+
+
+def _format_values(finding: FindingDetails, width: int) -> Iterable[StyledLine]:
+    path = finding.path
+    before, after = align_types(finding.expected, finding.live)
+    if not path:
+        return []
+    if before is ABSENT and after is ABSENT:
+        return [StyledLine(f"      {escape_controls(path)}")]
+    if before is ABSENT:
+        after = omit_repeated(path, after)
+        if after is ABSENT:
+            return [StyledLine(f"      + {escape_controls(path)}", "added")]
+    elif after is ABSENT:
+        before = omit_repeated(path, before)
+        if before is ABSENT:
+            return [StyledLine(f"      - {escape_controls(path)}", "removed")]
+    return format_change_lines(path, before, after, width)
 
 
 def format_mismatches(report: StackReport) -> Iterator[StyledLine]:

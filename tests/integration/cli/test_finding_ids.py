@@ -55,20 +55,20 @@ def test_explain_and_history_accept_an_id(queue: ShopStack) -> None:
         run("explain", TIMEOUT, "--verbose").out,
         run("explain", "Shop", "Orders", "--verbose").out,
     )
-    assert by_id.partition("NEXT STEP")[0] == by_name.partition("NEXT STEP")[0]
+    for text in (by_id, by_name):
+        assert all(part in text for part in ("VisibilityTimeout: 30 -> 5", "DelaySeconds: 0 -> 9", "HISTORY"))
     assert "Orders:VisibilityTimeout" in by_id.partition("NEXT STEP\n")[2].splitlines()[0]
     assert [entry["findingId"] for entry in run("history", TIMEOUT, "--json").reports["events"]] == [TIMEOUT]
 
 
-def test_explain_shows_one_finding_on_one_screen(queue: ShopStack) -> None:
+def test_explain_shows_one_edit_on_one_screen(queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5, DelaySeconds=9)
     queue.scan()
     text = run("explain", TIMEOUT).out
     assert "VisibilityTimeout: 30 -> 5" in text
-    assert "DelaySeconds" not in text
+    assert "DelaySeconds: 0 -> 9" in text
     assert [command[0] for command in extract_commands(text)] == ["drift", "accept", "ignore", "keep"]
-    assert "--verbose adds 1 other finding of this resource" in text
-    assert len(text.splitlines()) <= 15
+    assert len(text.splitlines()) <= 20
 
 
 def test_ended_finding_does_not_make_a_drifted_resource_look_clean(queue: ShopStack) -> None:

@@ -90,6 +90,30 @@ def test_file_is_never_loaded_implicitly(edited: Account) -> None:
     assert edited.get_timeout() == 30
 
 
+@pytest.mark.parametrize("word", ["accept", "ignore", "--revert"])
+def test_commands_of_explain_work_as_printed(edited: Account, word: str) -> None:
+    FILE.touch()
+    explained = edited.run("explain", "Shop", "Jobs")
+    assert edited.run(*find_command(explained.out, word), "--yes").status == 0
+    assert check(edited) == 0
+
+
+def test_explain_applies_the_file_and_repeats_it(edited: Account) -> None:
+    accept_timeout(edited)
+    assert 'accepted by rule 1 (line 1): "tuned"' in edited.run("explain", "Shop", "Jobs", *LOCAL).out
+    edited.set_timeout(100)
+    explained = edited.run("explain", "Shop", "Jobs", *LOCAL)
+    assert "--ignore-file=ignore.toml" in find_command(explained.out, "--revert")
+
+
+def test_unused_file_is_named(edited: Account) -> None:
+    assert "ignore.toml" not in edited.run("drift", "Shop").err
+    accept_timeout(edited)
+    for options in ((), ("--revert", "--dry-run")):
+        assert edited.run("drift", "Shop", *options).err.count("ignore.toml is not used") == 1
+    assert "is not used" not in edited.run("drift", "Shop", *LOCAL).err
+
+
 @pytest.mark.parametrize(("encoding", "newline"), [("utf-8", "\n"), ("utf-16", "\r\n")])
 def test_rule_is_appended_to_the_unchanged_file(edited: Account, encoding: str, newline: str) -> None:
     before = "\n# Ours\ntrusted_accounts = ['111122223333']  # the vendor".replace("\n", newline)

@@ -57,7 +57,8 @@ class TestBothSources:
         result = account.run("drift", "--all", "--json")
         assert (result.status, list_stacks(result)) == (1, ["Trial", "Shop"])
         assert (
-            f"Covered cdkd: 1 stack (state bucket {BUCKET}), CloudFormation: 1 stack ({REGION})" in result.err
+            f"Searched cdkd: 1 stack (state bucket {BUCKET}), CloudFormation: 1 stack ({REGION})"
+            in result.err
         )
 
     @pytest.mark.parametrize(
@@ -99,10 +100,10 @@ class TestBothSources:
         totals = "Total: 1 finding (1 medium) in 1 of 2 stacks"
         assert account.run("drift", "--all").out.splitlines()[-1] == totals
         result = account.run("drift", "--all", "--json")
-        assert (len(result.reports), result.err.splitlines()[-1]) == (2, totals)
+        assert (len(result.reports), result.err.splitlines()[-2]) == (2, totals)
         assert "Total:" not in account.run("drift", "Shop").output
         deny_state_bucket(monkeypatch)
-        assert account.run("drift", "--all").out.endswith("of 1 stack; 1 source of stacks not readable\n")
+        assert account.run("drift", "--all").out.endswith("of 1 stack; not readable: cdkd\n")
 
     def test_name_in_both_sources_is_ambiguous(self, account: Account) -> None:
         deploy_with_cdkd(account, "Shop")
@@ -227,7 +228,7 @@ class TestConstructPaths:
     @pytest.mark.parametrize("stack", [(), ("custom",), ("Prod/Shop",)])
     def test_explain_accepts_the_printed_path(self, account: Account, stack: tuple[str, ...]) -> None:
         result = account.run("explain", *stack, "Prod/Shop/Data/Jobs:1/Resource")
-        assert "Jobs (AWS::SQS::Queue) in custom~Data" in result.out
+        assert "Shop/Data/Jobs:1 (AWS::SQS::Queue jobs) in custom~Data" in result.out
 
 
 def test_request_for_a_construct_names_its_stack_and_no_findings(

@@ -173,9 +173,9 @@ def test_without_a_deployment_accept_and_ignore_write_a_local_file(
 
 def test_reverts_do_not_repeat_the_notices(edited: Account) -> None:
     text = walk(DRIFT, "r", "y", "r", "n", "q").out
-    notices = ("Covered ", "No deployment was found", "no bucket was found")
-    assert [text.partition("(2/2)")[2].count(notice) for notice in notices] == [0, 0, 0]
-    assert [text.count(notice) for notice in notices[1:]] == [1, 1]
+    notices = ("No deployment was found", "this can undo accepted")
+    assert [text.partition("(2/2)")[2].count(notice) for notice in notices] == [0, 0]
+    assert [text.count(notice) for notice in notices] == [1, 1]
 
 
 class TestOffers:

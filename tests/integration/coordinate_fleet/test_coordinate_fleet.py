@@ -79,7 +79,7 @@ def test_invalid_names_are_one_gap_of_their_account(fleet: FleetHarness) -> None
     assert (totals["stacks"], totals["notScanned"]) == (2, 0)
     (alert,) = fleet.receive_alerts()
     (gap,) = list_messages(alert)
-    assert f"{ACCOUNTS[0]}:role/driftwarden-reader, invalid names: 3 stack(s)" in gap
+    assert f"{ACCOUNTS[0]}:role/driftwarden-reader, invalid names: 3 stacks" in gap
 
 
 @pytest.mark.parametrize("reason", ["more than 1 state files", "RecursionError", "time limit"])

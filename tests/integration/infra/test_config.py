@@ -49,18 +49,38 @@ def test_stack_requires_only_name_region_and_source(write_config: ConfigWriter) 
 @pytest.mark.parametrize(
     ("text", "line", "expected"),
     [
-        (SHOP + 'schedul = "rate(1 hour)"\n', 5, "stacks.0.schedul: no such setting"),
-        (SHOP + "\n" + SHOP.replace("eu-central-1", "Frankfurt"), 9, "stacks.1.region: invalid value"),
-        ('[[stacks]]\nsource = "cdkd"\nname = "Shop"\n', 1, "stacks.0.region: Field required"),
+        (SHOP + 'schedul = "rate(1 hour)"\n', 5, "schedul in entry 1 of stacks: no such setting"),
+        (
+            SHOP + "\n" + SHOP.replace("eu-central-1", "Frankfurt"),
+            9,
+            "region in entry 2 of stacks: invalid value",
+        ),
+        ('[[stacks]]\nsource = "cdkd"\nname = "Shop"\n', 1, "region in entry 1 of stacks: must be set"),
         ('[defaults]\nschedule = "hourly"\n\n' + SHOP, 2, "defaults.schedule: invalid value"),
         ("[defaults]\nreport_retention_days = 0\n" + SHOP, 2, "defaults.report_retention_days"),
-        (SHOP + 'secrets = [\n  "db-password",\n]\n', 5, "stacks.0.secrets.0: invalid value"),
-        (SHOP + 'extra_read_actions = ["s3:PutObject"]\n', 5, "stacks.0.extra_read_actions.0"),
-        (SHOP + 'extra_read_actions = ["s3:Get*"]\n', 5, "stacks.0.extra_read_actions.0"),
+        (
+            SHOP + 'secrets = [\n  "db-password",\n]\n',
+            5,
+            "entry 1 of secrets in entry 1 of stacks: invalid value",
+        ),
+        (
+            SHOP + 'extra_read_actions = ["s3:PutObject"]\n',
+            5,
+            "entry 1 of extra_read_actions in entry 1 of stacks",
+        ),
+        (
+            SHOP + 'extra_read_actions = ["s3:Get*"]\n',
+            5,
+            "entry 1 of extra_read_actions in entry 1 of stacks",
+        ),
         (SHOP.replace("eu-central-1", "eu-centrall-1"), 4, "AWS has no region eu-centrall-1; did you mean"),
         (SHOP + 'timezone = "Europe/Berlim"\n', 5, "Europe/Berlim is not an IANA time zone; did"),
-        (SHOP + 'schedule = "rate(0 hours)"\n', 5, "stacks.0.schedule: write rate(5 minutes)"),
-        (SHOP + 'schedule = "cron(0 25 * * ? *)"\n', 5, "stacks.0.schedule: Invalid hour value '25'"),
+        (SHOP + 'schedule = "rate(0 hours)"\n', 5, "schedule in entry 1 of stacks: write rate(5 minutes)"),
+        (
+            SHOP + 'schedule = "cron(0 25 * * ? *)"\n',
+            5,
+            "schedule in entry 1 of stacks: Invalid hour value '25'",
+        ),
         (
             '[defaults]\nfour_eyes = false\napprovers = ["arn:aws:iam::111122223333:user/ann"]\n' + SHOP,
             1,
@@ -74,7 +94,7 @@ def test_stack_requires_only_name_region_and_source(write_config: ConfigWriter) 
         ('[defaults]\ntags = { team = "" }\n' + SHOP, 2, "1 to 256"),
         ("[defaults]\napprovals = 0\n" + SHOP, 2, "defaults.approvals"),
         ('[defaults]\napproval_timeout = "90d"\n' + SHOP, 2, "89d is the maximum"),
-        ('[[fleets]]\nname = "all"\nexclude = ["Old"]\n', 3, "fleets.0.exclude: no such setting"),
+        ('[[fleets]]\nname = "all"\nexclude = ["Old"]\n', 3, "exclude in entry 1 of fleets: no such setting"),
         (SHOP + 'role_arn = "reader"\n', 5, "expected a role ARN"),
         (SHOP + 'resource_types = ["AWS::SQS::Queu"]\n', 5, "did you mean AWS::SQS::Queue"),
         (SHOP + 'resource_types = ["s3::bucket"]\n', 5, "did you mean AWS::S3::Bucket"),
@@ -138,10 +158,15 @@ FLEET = '[[fleets]]\nname = "all"\n'
 
 
 @pytest.mark.parametrize(
-    ("key", "table"), [("stacks.0", SHOP), ("fleets.0", FLEET), ("defaults", f"{SHOP}[defaults]\n")]
+    ("key", "table"),
+    [
+        ("chat in entry 1 of stacks", SHOP),
+        ("chat in entry 1 of fleets", FLEET),
+        ("defaults.chat", f"{SHOP}[defaults]\n"),
+    ],
 )
 def test_unknown_setting_is_an_error_at_its_line(write_config: ConfigWriter, key: str, table: str) -> None:
-    with pytest.raises(ConfigurationError, match=f":{len(table.splitlines()) + 1}: {key}.chat: "):
+    with pytest.raises(ConfigurationError, match=f":{len(table.splitlines()) + 1}: {key}: "):
         load_config(write_config(f"{table}chat = true\n"))
 
 
@@ -153,7 +178,10 @@ def test_several_regions_in_one_value_are_refused(write_config: ConfigWriter) ->
 def test_each_unknown_setting_of_a_table_is_named(write_config: ConfigWriter) -> None:
     with pytest.raises(ConfigurationError) as raised:
         load_config(write_config(f"{SHOP}chat = true\nattribution = true\n"))
-    assert [line.split(": ")[1] for line in raised.value.lines] == ["stacks.0.chat", "stacks.0.attribution"]
+    assert [line.split(": ")[1] for line in raised.value.lines] == [
+        "chat in entry 1 of stacks",
+        "attribution in entry 1 of stacks",
+    ]
 
 
 def test_placeholders_are_named_by_setting(write_config: ConfigWriter) -> None:
@@ -161,7 +189,7 @@ def test_placeholders_are_named_by_setting(write_config: ConfigWriter) -> None:
     with pytest.raises(ConfigurationError) as raised:
         reject_placeholders(load_config(write_config(subscribers + SHOP + READER)))
     keys = [line.partition(":")[0] for line in raised.value.lines]
-    assert keys == ["defaults.alert_subscriptions.1", "stacks.0.role_arn"]
+    assert keys == ["entry 2 of defaults.alert_subscriptions", "role_arn in entry 1 of stacks"]
 
 
 def test_missing_subscriber_is_a_warning(write_config: ConfigWriter) -> None:

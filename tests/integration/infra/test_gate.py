@@ -564,7 +564,7 @@ class TestConfiguration:
                 'revert = true\nrevert_role_arn = "arn:aws:iam::444455556666:role/w"',
                 "not used without role_arn",
             ),
-            ('revert = "yes"', "stacks.0.revert"),
+            ('revert = "yes"', "revert in entry 1 of stacks"),
         ],
     )
     def test_rejects_invalid_revert_settings(

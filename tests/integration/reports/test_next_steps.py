@@ -118,7 +118,7 @@ def test_construct_path_in_cdkd_state_is_printed_and_accepted(queue: ShopStack, 
     queue.rows["Orders"]["constructPath"] = "Prod/Store/Inbox/Resource"
     queue.write_state()
     edit(queue, VisibilityTimeout=5)
-    assert scan_for_email(queue).startswith("Prod/Store/Inbox/Resource\n")
+    assert "Store/Inbox (AWS::SQS::Queue" in scan_for_email(queue)
     for arguments in ("explain Prod/Store/Inbox", "drift Prod/Store", "drift --only Store/Inbox"):
         assert "VisibilityTimeout" in run(*arguments.split()).out
     rules = tmp_path / "ignore.toml"

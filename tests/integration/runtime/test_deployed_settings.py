@@ -115,7 +115,7 @@ class TestFleet:
     @pytest.mark.parametrize(
         ("change", "error", "message"),
         [
-            ({"undeclared": "ignore"}, UsageError, "undeclared: Extra inputs"),
+            ({"undeclared": "ignore"}, UsageError, "undeclared: no such field"),
             ({"defaults": {"owner": "nobody"}}, UsageError, "defaults: "),
             ({"fleet": {"name": "unknown"}}, ConfigurationError, "has no fleet 'unknown'"),
             ({"fleet": {}}, ConfigurationError, "has no fleet None"),

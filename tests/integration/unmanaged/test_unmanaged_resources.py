@@ -324,7 +324,7 @@ def test_flood_hides_no_critical_resource(fleet: CreationFleet, monkeypatch: pyt
     assert fleet.levels["User-backup"] == "critical"
     fleet.run_hours(3)
     assert Counter(fleet.levels.values()) == {"critical": 2, "low": 3}
-    assert "7 more resource(s)" in run_status()
+    assert "7 more resources" in run_status()
 
 
 @pytest.mark.parametrize("is_deleted", [True, False])

@@ -13,11 +13,6 @@ from typing import Any
 
 import pytest
 
-CDKD_NOTE = (
-    "Covered cdkd: 1 stack (state bucket cdkd-state-123456789012), CloudFormation: 0 stacks (us-east-1)\n"
-)
-"""All that stderr shows for a scan of one cdkd stack without `--source` or warnings."""
-
 
 def use_fake_credentials(monkeypatch: pytest.MonkeyPatch, region: str | None = None) -> None:
     """Replace all AWS and cdkd environment variables with emulator credentials."""

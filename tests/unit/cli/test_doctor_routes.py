@@ -83,7 +83,7 @@ class TestSubscriptions:
     def test_warns_about_an_attribute_filter_on_its_own_topics(self, topic: str) -> None:
         set_filter(topic, {"severity": ["critical"]}, "MessageAttributes")
         checks = [check for name, check in get_checks().items() if name.startswith("subscriptions")]
-        warnings = [(check.status, INBOX in check.message) for check in checks if check.status != "ok"]
+        warnings = [(check.status, INBOX in check.message) for check in checks if check.fix]
         assert warnings == ([("warn", True)] if topic in OWN_TOPICS else [])
 
     @pytest.mark.parametrize(("policy", "scope"), [({}, "MessageAttributes"), ({"a": ["b"]}, "MessageBody")])
@@ -97,12 +97,12 @@ class TestSubscriptions:
 
     def test_chat_topic_needs_no_subscriber(self) -> None:
         boto3.client("sns").unsubscribe(SubscriptionArn=get_subscription("Chat"))
-        assert get_checks()["subscriptions to chat"].status == "ok"
+        assert get_checks()["subscriptions to chat"].status == "info"
 
     def test_urgent_topic_needs_no_subscriber(self) -> None:
         boto3.client("sns").unsubscribe(SubscriptionArn=get_subscription("Urgent"))
         checks = get_checks(send_test=True)
-        assert checks["subscriptions to urgent alerts"].status == "ok"
+        assert checks["subscriptions to urgent alerts"].status == "info"
         test = checks["test message to urgent alerts"]
         assert (test.status, test.message) == ("warn", "Not sent: no confirmed subscriber.")
 

@@ -12,7 +12,6 @@ import pytest
 
 from driftwarden.state.control import ControlStore
 from driftwarden.state.store import StateStore
-from tests.support.cli.runner import CDKD_NOTE
 from tests.support.cli.stacks import (
     BUCKET,
     REGION,
@@ -32,7 +31,7 @@ def test_clean_stack_exits_0(run: CliRunner) -> None:
     result = run("drift")
     assert result.status == 0
     assert "✓ Shop (us-east-1): no drift detected — 1 resource checked" in result.out
-    assert result.err == CDKD_NOTE
+    assert result.err == ""
 
 
 def test_drift_exits_with_1_and_shows_both_sides(run: CliRunner) -> None:
@@ -158,8 +157,7 @@ def test_invalid_state_prints_single_line_error(run: CliRunner, body: bytes) -> 
     put_state("Shop", {}, body=body)
     result = run("drift", "Shop")
     assert result.status == 1
-    coverage, error = result.err.splitlines()
-    assert coverage.startswith("Covered ")
+    (error,) = result.err.splitlines()
     assert error.startswith("error: ")
     assert "Traceback" not in result.err
 

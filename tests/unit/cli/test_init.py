@@ -133,7 +133,7 @@ def test_pattern_writes_a_fleet_with_the_secrets_of_its_stacks(run: CliRunner, p
     put_state("Billing", {})
     put_state("Other", build_resources("secretsmanager:gone"))
     result = run("init", pattern, "Billing")
-    assert (result.status, "gone" in result.err, "for 2 stack(s)" in result.out) == (0, False, True)
+    assert (result.status, "gone" in result.err, "for 2 stacks" in result.out) == (0, False, True)
     assert load_config(CONFIG).model_dump(exclude_unset=True) == {
         "defaults": {},
         "stacks": [{"name": "Billing", "region": REGION, "source": "cdkd"}],

@@ -61,7 +61,7 @@ def set_stdin(monkeypatch: pytest.MonkeyPatch) -> Callable[[str], None]:
 def test_revert_restores_recorded_value(run: CliRunner) -> None:
     url = create_drifted_stack()
     result = run("drift", "Shop", "--revert", "--yes")
-    _source, note = result.err.splitlines()
+    (note,) = result.err.splitlines()
     assert (result.status, note.startswith("No deployment was found")) == (0, True)
     assert get_visibility_timeout(url) == "60"
     assert "+/- VisibilityTimeout: 77 -> 60" in result.out
@@ -81,7 +81,7 @@ def test_revert_lists_unselected_drift_with_severity(run: CliRunner) -> None:
 def test_accept_records_live_value(run: CliRunner) -> None:
     url = create_drifted_stack()
     result = run("drift", "Shop", "--accept", "-y")
-    _source, note = result.err.splitlines()
+    (note,) = result.err.splitlines()
     assert (result.status, note.startswith("No deployment was found")) == (0, True)
     assert get_visibility_timeout(url) == "77"
     assert read_object()["resources"]["Queue"]["properties"] == {"VisibilityTimeout": 77}
@@ -418,7 +418,8 @@ def test_revert_reports_progress(run: CliRunner, monkeypatch: pytest.MonkeyPatch
 
     monkeypatch.setattr(ConsoleOutput, "show_progress", record_progress)
     assert run("drift", "Shop", "--revert", "--yes").status == 0
-    assert reported[-3:] == [("reverting Shop", number, 2) for number in range(3)]
+    reverting = [entry for entry in reported if entry[0] != "reading"]
+    assert reverting == [("reverting Shop", number, 2) for number in range(3)]
 
 
 def test_does_not_revert_a_value_that_another_stack_declares(

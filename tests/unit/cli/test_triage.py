@@ -111,13 +111,13 @@ class TestHistory:
 class TestExplain:
     def test_shows_drift_severity_history_and_next_step(self, run: CliRunner) -> None:
         save_stack_history("Shop", build_tracked_finding())
-        result = run("explain", "Shop", "Queue", "--reports-bucket", "reports")
+        result = run("explain", "Shop", "Queue", "--reports-bucket", "reports", "--verbose")
         assert result.status == 0
         for expected in (
-            "Queue (AWS::SQS::Queue) in Shop (us-east-1)",
+            "Queue (AWS::SQS::Queue orders) in Shop (us-east-1)",
             "+/- VisibilityTimeout: 60 -> 77",
-            "medium: behaviour may differ, id ",
-            "VisibilityTimeout: persisting since 2026-03-02T08:00:00Z",
+            "MEDIUM  VisibilityTimeout changed from 60 to 77",
+            "VisibilityTimeout: persisting since 2026-03-02 08:00 UTC",
             "or accept it: driftwarden accept ",
         ):
             assert expected in result.out
@@ -130,7 +130,7 @@ class TestExplain:
         assert "VisibilityTimeout: drift" in run("explain", "Shop", "Queue", "--verbose").out
 
     def test_verbose_shows_the_rule_code(self, run: CliRunner) -> None:
-        assert "behaviour may differ [G5]" in run("explain", "Shop", "Queue", "--verbose").out
+        assert "to 77 [G5]" in run("explain", "Shop", "Queue", "--verbose").out
 
     def test_needs_no_reports_bucket(self, run: CliRunner) -> None:
         result = run("explain", "Shop", "Queue")
@@ -146,11 +146,11 @@ class TestExplain:
             ),
             (
                 Author(state=AuthorState.PENDING, identities=(replace(WRITER, is_earlier=True),)),
-                "earlier writer: ann\\u001b@shop (role Admin): SetQueueAttributes at",
+                "earlier writer: ann\\u001b@shop (role Admin), 2026-03-01 11:00 UTC, with SetQueueAttributes",
             ),
             (
                 Author(state=AuthorState.UNCONFIRMED, identities=(WRITER,)),
-                "ann\\u001b@shop (role Admin): SetQueueAttributes at 2026-03-01T11:00:00Z, console",
+                "ann\\u001b@shop (role Admin), 2026-03-01 11:00 UTC, with SetQueueAttributes",
             ),
         ],
         ids=["denied", "earlier writer", "match"],

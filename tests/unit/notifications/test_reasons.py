@@ -74,7 +74,7 @@ REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
     "accepted": (
         make_finding(HIGH, state=FindingState.ACCEPTED, suppression=ACCEPTANCE),
         SENT_END,
-        "Hidden: accepted by alice.",
+        "Hidden: accepted by alice, with no expiry.",
     ),
     "only listed": (make_finding(is_drift=False), None, NOT_DRIFT),
     "hidden by a setting": (make_finding(state=FindingState.IGNORED), None, NOT_DRIFT),

@@ -137,7 +137,7 @@ def test_reordered_list_is_shown_in_full() -> None:
 
 def test_long_value_is_truncated_with_length() -> None:
     (line,) = [
-        text for text in _render_changes(Difference(path=("Body",), live="x" * 5000)) if "Body" in text
+        text for text in _render_changes(Difference(path=("Body",), live="x" * 5000)) if "+ Body" in text
     ]
     assert line.endswith("… (5,002 characters)")
     assert len(line) < MAX_VALUE_LENGTH + 60
@@ -178,7 +178,7 @@ def test_masked_undeclared_and_ignored_values_have_sections() -> None:
     )
     assert "  not compared: Queue:Environment.Variables.TOKEN (--verbose gives the reasons)" in lines
     assert '      + Policies: ["admin"]' in lines
-    assert "  . Queue (AWS::SQS::Queue) Tags: ignored (billing sets it) [low]" in lines
+    assert '  . Queue (AWS::SQS::Queue) Tags: ignored: "billing sets it" [low]' in lines
     assert "  ! the older bucket name is deprecated" in lines
 
 
@@ -224,3 +224,13 @@ def test_unresolved_reference_is_named_once_for_each_resource() -> None:
     resource: Any = ResourceResult(logical_id="Fn", resource_type="T", outcome=Outcome.CLEAN, gaps=gaps)
     report = StackReport(ref=StackRef("Shop", "eu-west-1"), resources=(resource,), findings=())
     assert sum(reason in line.text for line in format_report(report)) == 1
+
+
+def test_number_that_a_template_has_as_text_is_not_quoted() -> None:
+    assert "      +/- Timeout: 10 -> 30" in _render_changes(
+        Difference(path=("Timeout",), expected="10", live=30)
+    )
+
+
+def test_element_that_its_path_names_is_not_repeated() -> None:
+    assert "      + Groups.admins" in _render_changes(Difference(path=("Groups", "admins"), live="admins"))

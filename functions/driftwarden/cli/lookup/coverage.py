@@ -87,7 +87,7 @@ class SearchCoverage:
             if any(source is kind for source, _ in self.failures):
                 place += "; NOT fully readable"
             parts.append(f"{name}: {format_count(count, 'stack')} ({place})")
-        self._session.out.print_note(f"Covered {', '.join(parts)}")
+        self._session.out.print_note(f"Searched {', '.join(parts)}")
 
     def explain_skip(self, kind: SourceKind) -> str:
         """Return why a source was not searched. Only `--verbose` names cdkd, which most users do not have."""

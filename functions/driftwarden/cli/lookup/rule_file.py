@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from difflib import unified_diff
+from pathlib import Path
 from typing import Final
 
 from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.options import DriftAction
 from driftwarden.cli.session import CommandSession
+from driftwarden.core.advice import PROPOSED_RULE_FILE
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
 from driftwarden.core.formatting.lines import Style, StyledLine
@@ -47,6 +49,10 @@ def load_ignore_rules(session: CommandSession) -> tuple[FileRule, ...]:
     """
     if file := session.ignore_file:
         return parse_rules(read_text(file), str(file))
+    if Path(PROPOSED_RULE_FILE).is_file():
+        session.out.warn(
+            f"{PROPOSED_RULE_FILE} is not used. To apply it, add `--ignore-file {PROPOSED_RULE_FILE}`."
+        )
     if session.store.control.has_bucket:
         _ = session.store.control.bucket  # A missing bucket must raise here, not become the warning below.
     try:

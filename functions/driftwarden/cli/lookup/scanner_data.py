@@ -48,7 +48,7 @@ def find_reports_bucket(session: CommandSession) -> ReportBucket | None:
     try:
         if found := session.deployment.find_optional():
             return found.reports
-        session.out.print_note(f"No deployment was found, so there are no snapshots. {NOT_CHECKED}")
+        session.out.defer_note(f"No deployment was found. {NOT_CHECKED}")
     except ConfigurationError as error:
         session.out.warn(f"no snapshots or earlier findings found. {NOT_CHECKED}", *error.lines)
     return None

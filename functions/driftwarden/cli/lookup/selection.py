@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import NamedTuple
 
+from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.cli.lookup.findings import (
     StoredFinding,
     find_finding,
@@ -23,6 +24,7 @@ from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.lookup.scans import build_scan_settings, run_scan
 from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.lookup.stacks import StackSearch
+from driftwarden.cli.output.entries import convert_tracked
 from driftwarden.cli.session import CommandSession, warn_about_stack
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, StateError, UsageError
@@ -31,10 +33,12 @@ from driftwarden.core.finding_ids import describe_unknown_id, is_finding_id, req
 from driftwarden.core.findings import Finding, StackReport, Suppression
 from driftwarden.core.formatting.names import find_similar, format_count
 from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Path, ResourceState, SeverityLevel, StackId, StackState
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -54,6 +58,7 @@ class SelectedFinding:
 
     Attributes:
         finding: Its values. None if no report has them, as for a failed scan.
+        details: What a preview shows.
         resource: Its resource. From a history, it has no properties.
         state: Its stack, if the command scanned it.
         is_named: Whether the user gave its id.
@@ -63,6 +68,7 @@ class SelectedFinding:
     stored: StoredFinding
     id: str
     finding: Finding | None
+    details: FindingDetails
     resource: ResourceState = field(repr=False)
     path: Path
     level: SeverityLevel
@@ -88,6 +94,7 @@ class SelectedFinding:
             stored=stored,
             id=stored.id,
             finding=stored.finding,
+            details=convert_tracked(stored.id, tracked, stored.finding),
             resource=resource,
             path=parse_path(tracked.path),
             level=tracked.level,
@@ -100,10 +107,12 @@ class SelectedFinding:
         cls, stored: StoredFinding, state: StackState, report: StackReport, finding: Finding
     ) -> SelectedFinding:
         """Convert a finding of the command's own scan. `stored` gives only its stack."""
+        result = next((item for item in report.resources if item.logical_id == finding.logical_id), None)
         return cls(
             stored=replace(stored, tracked=None),
             id=finding.id,
             finding=finding,
+            details=FindingDetails.from_finding(finding, result),
             resource=state.records[finding.logical_id],
             path=finding.path,
             level=finding.severity.level,
@@ -270,9 +279,16 @@ def _load_state(source: CommandSession, target: Target) -> StackState:
     except (StateError, UsageError) as error:
         if not (target.id and stored.history):
             raise
+        if stored.tracked and stored.tracked.end_reason:
+            time = format_time(stored.tracked.last_ended_at)
+            raise UsageError(
+                f"The finding ended at {time}: {stored.tracked.end_reason}. Nothing was changed."
+            ) from error
         message = f"No deployed scan reports {target.id} as open."
         if similar := find_similar(target.id, stored.history.findings_by_id.keys() - {target.id}):
             message += f" Did you mean: {similar[0]}?"
+        if mentions_denial(str(error)):  # The responder policy reads no stack.
+            raise UsageError(f"{message} Your credentials cannot scan the stack for it.") from error
         raise UsageError(f"{message} {error}") from error
 
 

@@ -14,8 +14,8 @@ from driftwarden.cli.lookup.source_search import SourceSearch
 from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.construct_paths import contains_construct, find_selector, is_construct_path
-from driftwarden.core.errors import UsageError
-from driftwarden.core.finding_ids import find_stack, is_finding_id, is_stack_of
+from driftwarden.core.errors import DriftwardenError, StateError, UsageError
+from driftwarden.core.finding_ids import find_stack, is_finding_id, is_id_part, is_stack_of
 from driftwarden.core.formatting.names import format_stack_name, join_names
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SourceKind, StackId, StackRef
@@ -167,7 +167,7 @@ class StackSearch:
                 f"{UNMANAGED_ADVICE}. `driftwarden status {UNMANAGED_STACK}` lists the findings."
             )
         if not refs:
-            raise self.sources.build_not_found_error(self._describe_unknown(query))
+            raise self._build_unknown_error(query)
         self._check_unambiguous(query, refs)
         return refs
 
@@ -188,11 +188,17 @@ class StackSearch:
 
         return self.sources.search(select) or self.sources.search_recorded_regions(name, select)
 
-    def _describe_unknown(self, query: StackQuery) -> str:
-        problem = query.describe_unknown(_to_stack_ids(self.sources.list_suggestions()))
+    def _build_unknown_error(self, query: StackQuery) -> DriftwardenError:
+        known = _to_stack_ids(self.sources.list_suggestions())
+        failures = self.coverage.failures.values()
+        if failures and any(map(query.matches, known)):  # The stack can be listed, but not read.
+            return StateError(" ".join(failures))
+        problem = query.describe_unknown(known)
+        if is_id_part(query.name):
+            return UsageError(problem)
         if is_construct_path(query.name):
             problem += " To select a resource, use --only."
-        return problem
+        return self.sources.build_not_found_error(problem)
 
     def _check_unambiguous(self, query: StackQuery, refs: Sequence[StackRef]) -> None:
         has_several_sources = len({ref.source for ref in refs}) > 1

@@ -77,6 +77,7 @@ class ConsoleOutput:
         self._printed: set[str] = set()
         if printed is not None:
             self._printed = printed
+        self._deferred_notes: list[str] = []
         self._finished_stacks: set[StackRef] = set()
         self._has_printed_stack = False
 
@@ -89,6 +90,16 @@ class ConsoleOutput:
         if text not in self._printed:
             self._printed.add(text)
             self._print(self._stderr, StyledLine(text, "dim"))
+
+    def defer_note(self, text: str) -> None:
+        """Keep a note for `print_deferred_notes`, so that the results come first."""
+        self._deferred_notes.append(text)
+
+    def print_deferred_notes(self) -> None:
+        """Print the deferred notes. Both streams may go to one log, so the results are flushed first."""
+        for text in self._deferred_notes:
+            self._text_console.file.flush()
+            self.print_note(text)
 
     def warn(self, *lines: str) -> None:
         """Print a warning to stderr, without the lines that an earlier warning had."""
@@ -153,7 +164,7 @@ class ConsoleOutput:
         first = next(remaining, b"")
         with file.open("wb") as stream:
             stream.writelines(chain((first,), remaining))
-        self.print_line(f"written: {file}")
+        self.print_line(f"Wrote {file}.")
 
     @contextmanager
     def _pause_progress(self) -> Iterator[None]:

@@ -10,6 +10,7 @@ from typing import Final
 from driftwarden.cli.lookup.findings import load_stored_finding
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.options import list_scan_arguments
+from driftwarden.cli.output.entries import convert_tracked
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import PROPOSED_RULE_FILE
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, PublishError
@@ -18,12 +19,14 @@ from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.fleet.report.document import FindingRow, FleetReport
+from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.display import format_location, sort_findings
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
 from driftwarden.reports.storage.s3 import ReportBucket
 
 _REPEATED_OPTIONS: Final = (
     "source", "profile", "role_arn", "state_bucket", "state_prefix", "control_bucket", "reports_bucket",
+    "ignore_file",
 )  # fmt: skip
 
 
@@ -33,6 +36,7 @@ class Subject:
 
     Attributes:
         finding: None for a failed or incomplete scan, and if the finding's report is no longer stored.
+        details: What to show. None if neither a report nor the history has the finding.
         is_from_app: Whether a CDK app generates the stack's template.
         is_local: Whether the stack is in the caller's account, so that a command can read it.
         rule_file: The local file to which `accept` and `ignore` write, or "" if they use the deployment.
@@ -40,6 +44,7 @@ class Subject:
 
     commands: StackCommands
     finding: Finding | None = None
+    details: FindingDetails | None = None
     is_from_app: bool = False
     is_local: bool = True
     rule_file: str = ""
@@ -51,8 +56,6 @@ class Item:
 
     Attributes:
         location: The resource and the property, such as `Orders:VisibilityTimeout`.
-        summary: One sentence about what was found, if a scanner wrote one.
-        author: Who made the edit, if that is known without a request.
         request: The open revert request, if any.
         load: Reads the rest when the finding's turn comes. Raises DriftwardenError.
     """
@@ -61,8 +64,6 @@ class Item:
     level: SeverityLevel
     stack: StackId
     location: str
-    summary: str = ""
-    author: str = ""
     request: str = ""
     load: Callable[[], Subject]
 
@@ -107,9 +108,11 @@ def _describe_scanned(
     rule_file = ""
     if session.ignore_file or not session.store.control.has_bucket:
         rule_file = str(session.ignore_file or PROPOSED_RULE_FILE)
+        commands = replace(commands, needs_rule_file=not session.ignore_file)
     return Subject(
         commands=_add_given_options(replace(commands, options=state_options)),
         finding=finding,
+        details=FindingDetails.from_finding(finding),
         is_from_app=is_cdkd or any(resource.construct_path for resource in report.resources),
         rule_file=rule_file,
     )
@@ -123,8 +126,6 @@ def iter_stored_items(session: CommandSession, bucket: ReportBucket, report: Fle
             level=row.severity,
             stack=stack.stack_id,
             location=row.location,
-            summary=row.summary,
-            author=row.author,
             request=row.request,
             load=partial(_describe_stored, session, bucket, stack.stack_id, row),
         )
@@ -137,8 +138,12 @@ def _describe_stored(
     commands = StackCommands(stack.ref, deployment=session.deployment.name)
     if stored.report:
         commands = StackCommands.from_scan_report(stored.report)
+    details = None
+    if stored.tracked:
+        details = convert_tracked(row.id, stored.tracked, stored.finding)
     return Subject(
         commands=_add_given_options(commands),
+        details=details,
         finding=stored.finding,
         is_from_app=stack.source is SourceKind.CDKD or bool(row.construct_path),
         is_local=stack.account == session.clients.account_id,

@@ -64,7 +64,7 @@ def list_responses(item: Item, subject: Subject) -> dict[Choice, Response]:
     responses = {}
     if finding:
         responses = _list_reverts(item, subject, finding) | _list_alternatives(subject, finding)
-    location = ("--stack-region", item.stack.region, "--source", item.stack.source.value)
+    location = ("--stack-region", item.stack.region)
     details = format_cli_command(commands.deployment, "explain", item.id, *location, *commands.options)
     return responses | {Choice.DETAILS: Response(lambda _: details)}
 
@@ -90,7 +90,7 @@ def _list_reverts(item: Item, subject: Subject, finding: Finding) -> dict[Choice
         request = partial(_format_request, commands.gate, finding)
         confirmation = "Send the approvers a request to revert this finding?"
         return {Choice.REQUEST: Response(request, "Reason, for the approvers", confirmation)}
-    return {Choice.REVERT: Response(lambda _: _add_options(commands.format_revert(finding), "ignore_file"))}
+    return {Choice.REVERT: Response(lambda _: commands.format_revert(finding))}
 
 
 def _list_alternatives(subject: Subject, finding: Finding) -> dict[Choice, Response]:
@@ -100,19 +100,12 @@ def _list_alternatives(subject: Subject, finding: Finding) -> dict[Choice, Respo
         question = "" if subject.is_from_app else "Template file"
         responses[Choice.KEEP] = Response(partial(_format_keep, commands, finding), question)
     if commands.can_accept(finding):
-        accept = partial(_format_suppression, subject, "accept", finding)
+        accept = partial(commands.format_suppress_command, "accept", finding)
         responses[Choice.ACCEPT] = Response(accept, "Why is the value correct")
     if commands.can_ignore(finding):
-        ignore = partial(_format_suppression, subject, "ignore", finding)
+        ignore = partial(commands.format_suppress_command, "ignore", finding)
         responses[Choice.IGNORE] = Response(ignore, "Why is the edit expected")
     return responses
-
-
-def _format_suppression(subject: Subject, verb: str, finding: Finding, reason: str) -> str:
-    command = subject.commands.format_suppress_command(verb, finding, reason)
-    if not subject.rule_file:
-        return command
-    return f"{command} --ignore-file {shlex.quote(subject.rule_file)}"
 
 
 def _format_request(gate: str, finding: Finding, reason: str) -> str:
@@ -123,7 +116,7 @@ def _format_keep(commands: StackCommands, finding: Finding, template: str) -> st
     arguments: tuple[str, ...] = ()
     if template:
         arguments = ("--template", os.path.expanduser(template), "--write")  # noqa: PTH111 - Path raises for an unknown user
-    return _add_options(commands.format_keep(finding, *arguments), "ignore_file")
+    return commands.format_keep(finding, *arguments)
 
 
 def _add_options(command: str, *names: str) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import shlex
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
 from typing import Final
 
 import click
@@ -20,8 +19,9 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import StackId
+from driftwarden.reports.description import Entry
 from driftwarden.reports.display import format_levels
-from driftwarden.reports.text import SEVERITY_STYLES, format_finding
+from driftwarden.reports.text import SEVERITY_STYLES, format_entry
 
 _MAX_LISTED: Final = 10
 
@@ -162,12 +162,8 @@ class _WalkThrough:
 
 def _format_item(item: Item, subject: Subject, width: int, *, verbose: bool) -> Iterator[StyledLine]:
     yield StyledLine(escape_controls(f"  stack {item.stack.description}"), "dim")
-    if subject.finding:
-        yield from format_finding(replace(subject.finding, id=""), width, verbose=verbose)
-    else:
-        yield StyledLine(escape_controls(f"  {item.summary}"))
-    if item.author:
-        yield StyledLine(escape_controls(f"  by {item.author}"))
+    if subject.details:
+        yield from format_entry(Entry([subject.details]), width, verbose=verbose, shows_ids=False)
     if reason := explain_missing_revert(item, subject):
         yield StyledLine(escape_controls(f"  {reason}."), "warn")
 

@@ -15,7 +15,7 @@ from typing import Annotated, Final, Literal, NamedTuple
 from pydantic import AfterValidator, Field
 
 from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
-from driftwarden.core.finding_status import FindingStatus, append_earlier_writers
+from driftwarden.core.finding_status import FindingStatus
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path, parse_path, parse_printed_path
 from driftwarden.core.formatting.timestamps import has_elapsed
@@ -36,8 +36,8 @@ from driftwarden.findings.model.parts import (
 )
 from driftwarden.reports.description import (
     ResourceName,
+    describe_suppression,
 )
-from driftwarden.reports.display import format_suppression
 from driftwarden.reports.records import Record, StoredSuppression
 from driftwarden.reports.sentence import summarize_path
 from driftwarden.reports.storage.keys import build_html_key, build_report_key
@@ -293,7 +293,7 @@ class TrackedFinding:
                 return "the scan works again"
             return "the scan is no longer incomplete"
         if self.suppression:
-            return format_suppression(self.suppression)
+            return describe_suppression(self.suppression)
         return self.closure.end_note or END_REASONS.get(self.state, "")
 
     @property
@@ -320,16 +320,6 @@ class TrackedFinding:
         if author and author.lookup_error:
             return author.doubt
         return ""
-
-    @property
-    def author_description(self) -> str:
-        """Who wrote the value, with any doubt."""
-        author = self.attribution.author
-        if author is None:
-            return "unknown"
-        if author.confirmed_role or not author.who:
-            return author.description
-        return append_earlier_writers(author.who.description, author.earlier_writers)
 
     @property
     def status(self) -> FindingStatus:

@@ -20,7 +20,8 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.notices.retained import describe_retained
 from driftwarden.findings.tracking.evidence import ScanEvidence
-from driftwarden.reports.display import format_difference, format_location, format_suppression
+from driftwarden.reports.description import describe_suppression
+from driftwarden.reports.display import format_difference, format_location
 from driftwarden.reports.document import Notice, ScanReport
 
 _MAX_PENDING: Final = 1_000
@@ -155,7 +156,7 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
     """
     suppression = finding.suppression
     if suppression and suppression.kind is SuppressionKind.ACCEPTANCE:
-        return format_suppression(suppression)  # Unlike a rule, it is not announced when it is written.
+        return describe_suppression(suppression)  # Unlike a rule, it is not announced when it is written.
 
     threshold = SeverityLevel.HIGH
     if suppression and suppression.is_from_deploy:
@@ -168,7 +169,7 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
         is_announced = suppression.pins_value and level is not SeverityLevel.CRITICAL
         if is_announced or suppression.managed_by or suppression.author:
             return ""
-        return format_suppression(suppression)
+        return describe_suppression(suppression)
     if finding.severity.level is level:
         return ""
     return f"lowered to {finding.severity.level} by a [[severity]] entry"

@@ -44,7 +44,11 @@ def check_account(
     else:
         regions = sorted({row.region for row in own_rows}.union(regions))
 
-    listings = {source: _list_stacks(source, clients) for source in _list_sources(state, regions, own_rows)}
+    # Naming a nested stack takes its parent's resources, which viewers and responders cannot list.
+    listings = {
+        source: _list_stacks(source, clients, only_roots=True)
+        for source in _list_sources(state, regions, own_rows)
+    }
 
     errors = dict.fromkeys(error for listing in listings.values() for error in listing.problems.values())
     for error in errors:
@@ -98,7 +102,12 @@ def _mark_destroyed(
     status: EstateStatus, listings: Mapping[StateSource, StackListing], rows: list[StackRow]
 ) -> None:
     """Mark those of `rows` that a complete listing lacks."""
-    existing = {source: set(listing.refs) for source, listing in listings.items() if not listing.problems}
+    # A stack that its parent has retained still has a `ParentId`, but is scanned under its own name.
+    existing = {
+        source: {*listing.refs, *listing.nested}
+        for source, listing in listings.items()
+        if not listing.problems
+    }
     destroyed = {row.stack_id for row in rows if _is_destroyed(row, existing)}
     for index, row in enumerate(status.rows):
         if row.stack_id in destroyed:
@@ -107,8 +116,11 @@ def _mark_destroyed(
 
 def _is_destroyed(row: StackRow, existing: Mapping[StateSource, set[StackRef]]) -> bool:
     source = _get_row_source(row)
+    name = row.stack
+    if row.source == SourceKind.CLOUDFORMATION:
+        name = row.ref.lineage[-1]
     # Unreadable legacy state is listed without a region.
-    refs = (StackRef(row.stack, region, row.source) for region in (row.region, ""))
+    refs = (StackRef(name, region, row.source) for region in (row.region, ""))
     return source is not None and source in existing and existing[source].isdisjoint(refs)
 
 
@@ -128,8 +140,8 @@ def _get_row_source(row: StackRow) -> StateSource | None:
     return StateSource(state_bucket=bucket, state_prefix=prefix, include=())
 
 
-def _list_stacks(source: StateSource, clients: Clients) -> StackListing:
+def _list_stacks(source: StateSource, clients: Clients, *, only_roots: bool = False) -> StackListing:
     try:
-        return list_source_stacks(source, clients)
+        return list_source_stacks(source, clients, only_roots=only_roots)
     except DriftwardenError as error:
         return StackListing((), {WHOLE_SOURCE: str(error)})

@@ -9,6 +9,7 @@ from functools import cached_property
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.errors import StackNotWatched
 from driftwarden.core.finding_ids import is_finding_id
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.fleet.deployment.account_check import find_existing_stacks
@@ -149,7 +150,8 @@ def _explain_missing(inventory: StackInventory, query: StackQuery) -> Iterator[s
         places = f"only {', '.join(regions)}"
     yield (
         f"Fleet {inventory.fleet} did not find it at {inventory.listed_at}. "
-        f"It searches {places} of {len(inventory.listed_accounts):,} account(s)."
+        f"It searches {places} of {format_count(len(inventory.listed_accounts), 'account')}."
     )
     if gaps := [gap for gap in inventory.gaps if query.account in gap.source]:
-        yield f"{len(gaps):,} location(s) could not be read, such as {gaps[0].source}: {gaps[0].reason}"
+        locations = format_count(len(gaps), "location")
+        yield f"{locations} could not be read, such as {gaps[0].source}: {gaps[0].reason}"

@@ -8,6 +8,7 @@ from typing import Any, Final, Literal, TypeVar
 
 from pydantic import Field
 
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.grouping import group_by
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SourceKind, StackId
@@ -131,8 +132,8 @@ class CreationSearch(LenientModel):
             warnings.append(self.gap)
         if self.omitted:
             warnings.append(
-                f"{self.stack_id.description} is full. {self.omitted:,} more resource(s) had no critical "
-                "finding, and are neither listed nor scanned again."
+                f"{self.stack_id.description} is full. {format_count(self.omitted, 'more resource')} had no "
+                "critical finding, and will not be listed or scanned again."
             )
         return warnings
 

@@ -18,12 +18,14 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, StateBucketNotFound, StateError
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.installation import advise_change
 from driftwarden.core.model import REGION_PATTERN, SourceKind, StackRef
 from driftwarden.core.stack_query import is_pattern
 from driftwarden.fleet.discovery.sources import StateSource
 from driftwarden.reports.storage.keys import encode_segment
 from driftwarden.scan.sources import open_source
+from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.source import StackSource
 
 DENIED_REGION: Final = "A service control policy denies cloudformation:ListStacks there."
@@ -41,12 +43,14 @@ class StackListing:
         problems: Why there may be more stacks, by region or under `WHOLE_SOURCE`.
         revisions: The revision of each stack, by region and name.
         invalid: Describes the stacks that were left out for their name or region.
+        nested: In a listing of root stacks, the others under their names in CloudFormation.
     """
 
     refs: Sequence[StackRef]
     problems: Mapping[str, str] = field(default_factory=dict)
     revisions: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     invalid: str = ""
+    nested: Sequence[StackRef] = ()
 
     @property
     def has_failed(self) -> bool:
@@ -54,10 +58,11 @@ class StackListing:
         return WHOLE_SOURCE in self.problems
 
 
-def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
+def list_source_stacks(source: StateSource, clients: Clients, *, only_roots: bool = False) -> StackListing:
     """List a state bucket, or CloudFormation in each selected region. Stack names are not filtered.
 
-    A missing default bucket has no stacks, unless the source is required.
+    A missing default bucket has no stacks, unless the source is required. With `only_roots`, CloudFormation
+    needs only `ListStacks`, and the listing has no revisions.
 
     Raises:
         DriftwardenError: The account, the state bucket or the list of regions is inaccessible.
@@ -73,11 +78,14 @@ def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
                 raise
             return StackListing(())
     regions = _select_regions(source, clients)
-    listings = map_concurrently(partial(_list_region, clients), regions, _MAX_CONCURRENT_REGIONS)
+    listings = map_concurrently(
+        partial(_list_region, clients, only_roots=only_roots), regions, _MAX_CONCURRENT_REGIONS
+    )
     return StackListing(
         sorted(ref for listing in listings for ref in listing.refs),
         {region: text for listing in listings for region, text in listing.problems.items()},
         {region: found for listing in listings for region, found in listing.revisions.items()},
+        nested=[ref for listing in listings for ref in listing.nested],
     )
 
 
@@ -97,7 +105,7 @@ def omit_invalid(source: StateSource, listing: StackListing) -> StackListing:
     text = ""
     if invalid:
         text = (
-            f"{len(invalid):,} stack(s) have an invalid region or name, such as "
+            f"{format_count(len(invalid), 'stack')} with an invalid region or name, such as "
             f"{invalid[0].name[:80]!a} in {invalid[0].region[:40]!a}. Delete them, or narrow `include`."
         )
     revisions = {region: found for region, found in listing.revisions.items() if region in regions}
@@ -112,9 +120,24 @@ def _list_store(store: StackSource) -> StackListing:
     return StackListing(tuple(stacks), revisions=revisions)
 
 
-def _list_region(clients: Clients, region: str) -> StackListing:
+def _list_roots(store: CloudFormationSource, region: str) -> StackListing:
+    stacks = store.get_catalog(region).list_by_arn()
+    roots = []
+    nested = []
+    for stack in stacks.values():
+        ref = StackRef(stack.name, region, store.kind)
+        if stack.parent_arn in stacks:
+            nested.append(ref)
+        else:
+            roots.append(ref)
+    return StackListing(roots, nested=nested)
+
+
+def _list_region(clients: Clients, region: str, *, only_roots: bool) -> StackListing:
     store = open_source(SourceKind.CLOUDFORMATION, clients, regions=[region])
     try:
+        if only_roots and isinstance(store, CloudFormationSource):
+            return _list_roots(store, region)
         listing = _list_store(store)
     except DriftwardenError as error:  # Includes the time limit of `clients`.
         cause = str(error)

@@ -16,7 +16,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Path
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.remediation.model.items import PlanItem
-from driftwarden.reports.display import format_suppression
+from driftwarden.reports.description import describe_suppression
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.output.findings import strip_fingerprints
 
@@ -64,7 +64,7 @@ def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
         if _contradicts(finding, path, before, after):
             cause = "differs"
             if finding.suppression:
-                cause = f"is now {format_suppression(finding.suppression)}"
+                cause = f"is now {describe_suppression(finding.suppression)}"
             return Answer.no(f"{item.path} was not reverted: its live value {cause}")
     resource_type = result.record.resource_type
     # For a policy with several roles, the path also names the role whose copy must be checked.

@@ -10,7 +10,8 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.reports.display import format_actor, format_description, format_title, sort_findings
+from driftwarden.reports.description import Entry, FindingDetails
+from driftwarden.reports.display import format_description, format_title, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.resources.spec.partition import get_partition
@@ -90,8 +91,9 @@ def _build_product_fields(scan: ScanReport, finding: Finding) -> dict[str, str]:
         "driftwarden/rule": finding.severity.rule,
         "driftwarden/controls": " ".join(finding.severity.controls) or "none",
     }
-    if actor := format_actor(finding):
-        fields["driftwarden/changedBy"] = shorten(actor, _MAX_NAME_LENGTH)
+    details = FindingDetails.from_finding(finding)
+    if details.who or details.earlier_writers:
+        fields["driftwarden/changedBy"] = shorten(Entry([details]).author, _MAX_NAME_LENGTH)
     return fields
 
 

@@ -1,6 +1,6 @@
 """`--format diagnostics`: what a scan could read and what it found, in a text that is safe to post.
 
-Nothing is copied from a report. Each word comes from an enum, a bundled schema or botocore's models, so a
+Nothing is copied from a report. Each word comes from our code, a bundled schema or botocore's models, so a
 name, id, key or value that a user chose cannot appear.
 """
 
@@ -16,6 +16,7 @@ import botocore
 from driftwarden.aws.failures import Failure, mask_error_code
 from driftwarden.core.findings import Finding, Gap, ResourceResult, StackReport
 from driftwarden.core.model import Path
+from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.schema import get_schema
 from driftwarden.version import __version__
 
@@ -104,8 +105,16 @@ def _get_type_name(resource_type: str) -> str:
 
 
 def _describe_location(resource_type: str, path: Path) -> str:
-    names = ".".join(_iter_schema_names(resource_type, path))
+    names = ".".join(_iter_schema_names(resource_type, path)) or _find_collection(resource_type, path)
     return f"{_get_type_name(resource_type)} {names or _NO_PATH}"
+
+
+def _find_collection(resource_type: str, path: Path) -> str:
+    """Return our name for the additions at a path, such as `Subscriptions`, or ""."""
+    parent = find_parent_type(resource_type)
+    if parent is None:
+        return ""
+    return next((item.name for item in parent.children if path[:1] == (item.name,)), "")
 
 
 def _iter_schema_names(resource_type: str, path: Path) -> Iterator[str]:

@@ -14,12 +14,10 @@ from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Outcome
+from driftwarden.reports.description import FindingDetails, describe_edits
 from driftwarden.reports.display import (
     IDENTIFIER_LABELS,
-    format_difference,
     format_gap,
-    format_id,
-    format_rule_ids,
     format_suppressed,
     format_title,
     get_identifiers,
@@ -28,6 +26,7 @@ from driftwarden.reports.display import (
     sort_suppressed,
 )
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.text import format_entry
 
 _SKIP_MESSAGES: Final = {
     Outcome.NOT_SUPPORTED: "unsupported resource type",
@@ -90,6 +89,5 @@ def _add_case(suite: ET.Element, resource: ResourceResult, findings: Sequence[Fi
 
 def _format_lines(resource: ResourceResult, findings: Sequence[Finding]) -> Iterator[str]:
     yield from (f"{IDENTIFIER_LABELS[name]}: {value}" for name, value in get_identifiers(resource).items())
-    for finding in findings:
-        yield f"[{finding.severity.level}] {format_title(finding)} {format_difference(finding)}".rstrip()
-        yield f"    {finding.severity.reason} [{format_rule_ids(finding)}]{format_id(finding.id)}"
+    for entry in describe_edits(map(FindingDetails.from_finding, findings)):
+        yield from (line.text for line in format_entry(entry, verbose=True))

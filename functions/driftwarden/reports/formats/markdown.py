@@ -7,15 +7,12 @@ from collections.abc import Iterator, Sequence
 from itertools import accumulate
 from typing import Final
 
-from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import Outcome
+from driftwarden.reports.description import Entry, FindingDetails, describe_change, describe_edits
 from driftwarden.reports.display import (
-    format_difference,
-    format_id,
     format_suppressed,
     list_unsupported,
     list_warnings,
@@ -30,27 +27,28 @@ _MAX_NOTES_LENGTH: Final = 10_000
 """Limits in characters. GitHub allows 65,536 per comment."""
 
 _MAX_TEXT_LENGTH: Final = 300
-_COLUMNS: Final = ("level", "stack", "resource", "what", "why")
+_COLUMNS: Final = ("level", "stack", "resource", "edit", "value", "id")
 _SAFE_TEXT: Final = re.compile(r"(?:[\w ,;:'()%-]|\.(?= |$))*", re.ASCII)
 _BACKTICKS: Final = re.compile("`+")
 
 
 def render(scans: Sequence[ScanReport]) -> bytes:
     """Render a table of findings, most severe first, followed by suppressed ones, gaps and warnings."""
-    pairs = [(scan, finding) for scan in scans for finding in sort_findings(scan.findings)]
-    pairs.sort(key=lambda pair: pair[1].severity.level.rank)
+    pairs = [(scan, entry) for scan in scans for entry in _list_entries(scan)]
+    pairs.sort(key=lambda pair: pair[1].level.rank)
+    rows = [row for pair in pairs for row in _build_rows(*pair)]
     notes = [note for scan in scans for note in _format_notes(scan)]
     suppressed = [
         f"- {_format_stack(scan)}: {format_code_span(shorten(text, 2 * _MAX_TEXT_LENGTH))}"
         for scan in scans
         for text in map(format_suppressed, sort_suppressed(scan.findings))
     ]
-    summary = _format_summary(scans, len(pairs))
+    summary = _format_summary(scans, len(rows))
     if suppressed:
         summary += f", {len(suppressed):,} hidden"
     lines = [
         f"### Driftwarden: {summary}",
-        *format_table(_COLUMNS, [_build_row(*pair) for pair in pairs]),
+        *format_table(_COLUMNS, rows),
         *format_list("Hidden findings:", suppressed),
         *format_list("Warnings and resources that were not fully compared:", notes, _MAX_NOTES_LENGTH),
     ]
@@ -67,17 +65,24 @@ def _format_summary(scans: Sequence[ScanReport], finding_count: int) -> str:
     return f"no drift in {stacks}"
 
 
-def _build_row(scan: ScanReport, finding: Finding) -> Sequence[str]:
-    values = format_code_span(shorten(format_difference(finding), _MAX_TEXT_LENGTH))
-    identifiers = scan.get_identifiers(finding)
-    change = f"{format_code_span(format_path(finding.path))} {finding.kind}".strip()
-    if values:
-        change += f": {values}"
-    resource = format_code_span(finding.logical_id)
-    reason = escape_markup(finding.severity.reason)
-    for name in filter(None, map(identifiers.get, ("physicalId", "constructPath"))):
-        resource += f" ({format_code_span(shorten(name, _MAX_TEXT_LENGTH))})"
-    return finding.severity.level.value, _format_stack(scan), resource, change, reason + format_id(finding.id)
+def _list_entries(scan: ScanReport) -> list[Entry]:
+    resources = {resource.logical_id: resource for resource in scan.resources}
+    findings = sort_findings(scan.findings)
+    return describe_edits(
+        FindingDetails.from_finding(item, resources.get(item.logical_id)) for item in findings
+    )
+
+
+def _build_rows(scan: ScanReport, entry: Entry) -> Iterator[Sequence[str]]:
+    """Yield a row for each finding. Only the first has what the findings share."""
+    edit = " ".join(map(escape_markup, (f"{entry.title}.", *entry.sentences)))
+    resource = format_code_span(str(entry.resource))
+    if path := entry.resource.construct_path:  # The reviewer of a pull request looks for it in the app.
+        resource += f" {format_code_span(shorten(path, _MAX_TEXT_LENGTH))}"
+    shared = [entry.level.value, _format_stack(scan), resource, edit]
+    for finding in entry.findings:
+        yield [*shared, format_code_span(describe_change(finding)), finding.id]
+        shared = [""] * len(shared)
 
 
 def format_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:

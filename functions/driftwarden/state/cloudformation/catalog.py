@@ -106,7 +106,8 @@ class StackCatalog:
         """Return the summary of every deployed stack by name. Lists only the resources of parent stacks."""
         stacks = self.list_by_arn()
         children: dict[str, Mapping[str, str]] = {}
-        for parent in _find_possible_parents(stacks):
+        parent_arns = {stack.parent_arn for stack in stacks.values()}
+        for parent in (stack for stack in stacks.values() if stack.arn in parent_arns):
             try:
                 children[parent.arn] = self.get_contents(parent).list_children()
             except StateError as error:
@@ -141,23 +142,6 @@ class StackCatalog:
             if isinstance(self._exports, StateError):
                 raise StateError(str(self._exports))
             return self._exports
-
-
-def _find_possible_parents(stacks: Mapping[str, StackDescription]) -> list[StackDescription]:
-    """Return the stacks that may have nested stacks.
-
-    `ParentId` is an optional field. Without it, `Shop-Jobs-1A2B3C` suggests that `Shop` is a parent.
-    """
-    parent_arns = set()
-    parent_names = set()
-    for stack in stacks.values():
-        if stack.parent_arn:
-            parent_arns.add(stack.parent_arn)
-            continue
-        segments = stack.name.split("-")
-        for length in range(1, len(segments) - 1):
-            parent_names.add("-".join(segments[:length]))
-    return [stack for stack in stacks.values() if stack.arn in parent_arns or stack.name in parent_names]
 
 
 def _walk(

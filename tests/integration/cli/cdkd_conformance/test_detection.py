@@ -19,7 +19,6 @@ from tests.support.cli.cdkd_account import (
     deploy,
     put_state,
 )
-from tests.support.cli.runner import CDKD_NOTE
 
 
 @pytest.mark.parametrize(
@@ -110,7 +109,7 @@ def test_text_report_is_the_only_output(account: Account, outcomes: str, texts: 
     result = account.drift()
     assert [text for text in texts if text not in result.out] == []
     assert "✓" not in result.out
-    assert result.err == CDKD_NOTE
+    assert result.err == ""
 
 
 def test_clean_resources_are_counted_but_not_listed(account: Account) -> None:

@@ -112,7 +112,8 @@ class TestScan:
             assert (list_rows("Shop1"), shops.receive_alerts()) == (rows, [])
             shops.wait(1 / 60)
             assert [alert["kind"] for alert in shops.receive_alerts()] == [kind]
-            assert "No new alert" in invoke("scan", "Shop1").out
+            again = invoke("scan", "Shop1").out
+            assert ("No new alert" in again, "announces" in again) == (bool(rows), False)
             assert shops.run() == []
 
     @pytest.mark.parametrize(
@@ -264,7 +265,7 @@ class TestFleetStack:
             (["Shop9", "--stack-region", "eu-west-1"], "selects only the regions us-east-1"),
             (["Shop9", "--source", "cdkd"], "selects only cloudformation stacks"),
             (["Shop1", "--account", "999988887777"], "does not cover account 999988887777"),
-            (["Shop9"], "It searches only us-east-1 of 1 account(s)"),
+            (["Shop9"], "It searches only us-east-1 of 1 account"),
         ],
     )
     def test_unknown_stack_has_a_reason(self, shops: Shops, arguments: list[str], reason: str) -> None:

@@ -350,8 +350,8 @@ class TestRulesCommands:
     @pytest.mark.parametrize(
         ("lines", "location"),
         [
-            (b'[[exclude]]\nstack = "Shop"\n', ":5: exclude.0.reason"),
-            (exclude("Shop", expires="soon"), ":7: exclude.0.expires"),
+            (b'[[exclude]]\nstack = "Shop"\n', ":5: reason in entry 1 of exclude"),
+            (exclude("Shop", expires="soon"), ":7: expires in entry 1 of exclude"),
             (b'[reminders]\n\nlow = "4h"\n', ":5: reminders: it no longer exists; remove it"),
             (b'[alerts]\n\ndigest_below = "soon"\n', ":7: alerts.digest_below"),
             (b"[[exclude", "line 5"),
@@ -405,7 +405,7 @@ class TestIgnoreCommand:
         self.tag(fleet, *STACKS[:3])
         assert len(fleet.run()) == 1
         result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing", "--all-stacks", "--yes")
-        assert "3 low, in 3 stack(s)" in result.out
+        assert "3 low, in 3 stacks" in result.out
         assert "For 2 other stacks, `status` changes with the next scan." in result.err
         self.tag(fleet, *STACKS)
         alerts = fleet.account.scan("Shop0")
@@ -419,9 +419,9 @@ class TestIgnoreCommand:
         result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing", "--all-stacks", "--yes")
         lines = result.out.splitlines()
         start = lines.index(f"  Shop1 in us-east-1 of account {ACCOUNT}")
-        assert lines[start + 1] == "    low  Queue:Tags.CostCenter"
-        assert '"Shop1"' in lines[start + 2]
-        assert max(map(len, lines[start : start + 3])) <= 80
+        assert lines[start + 2] == "    LOW  tag CostCenter was added"
+        assert '"Shop1"' in lines[start + 3]
+        assert max(map(len, lines[start : start + 4])) <= 80
 
     def test_only_a_grouped_tag_offers_a_rule_for_all_stacks(self, fleet: Shops) -> None:
         self.tag(fleet, *STACKS[:2])
@@ -435,13 +435,13 @@ class TestIgnoreCommand:
         fleet.run()
         finding = list_findings()["Shop0"]["id"]
         fleet.account.fault = "GetQueueAttributes"
-        assert "in 1 stack(s)" in run("ignore", finding, "--reason", 'it\'s "tuned"', "--yes").out
+        assert "in 1 stack." in run("ignore", finding, "--reason", 'it\'s "tuned"', "--yes").out
         assert "already has" in run("ignore", finding, "--reason", "again", "--yes").out
         fleet.account.fault = ""
         fleet.run()
         assert [*list_findings()] == ["Shop1"]
         result = run("ignore", finding, "--withdraw", "--yes")
-        assert "-logical_id = 'Queue'" in result.out and "in 1 stack(s)" in result.out
+        assert "-logical_id = 'Queue'" in result.out and "in 1 stack." in result.out
         assert fleet.account.objects[FILE] == before
         assert "No rule" in run("ignore", finding, "--withdraw", "--yes").err
 
@@ -514,7 +514,7 @@ class TestIgnoreCommand:
             fleet.subscribe("Shop0", destination=secret)
             fleet.run()
         result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "archive", "--yes")
-        assert "in 1 stack(s)" in result.out and secret not in f"{result.output} {fleet.account.objects}"
+        assert "in 1 stack." in result.out and secret not in f"{result.output} {fleet.account.objects}"
 
     def test_rule_of_a_cdkd_stack_goes_to_its_state_bucket(self, stack: WatchedStack) -> None:
         stack.live["Ssh"] = 1

@@ -167,6 +167,14 @@ def test_report_is_used_if_its_scan_could_not_save_the_history(
     assert list_rows() == ["open"]
 
 
+def test_status_lists_no_resources_of_any_stack(stack: WatchedStack) -> None:
+    child = stack.api.deploy("Billing-Jobs-1A2B3C", {})
+    stack.api.deploy("Billing", {"Jobs": ("AWS::CloudFormation::Stack", child.arn, {})})
+    stack.api.errors["ListStackResources"] = "AccessDenied"
+    text = run_status("--verbose")
+    assert [word in text for word in ("Billing", "Jobs", "AccessDenied")] == [True, False, False]
+
+
 def test_counts_unwatched_stacks_and_says_where_it_could_not_look(stack: WatchedStack) -> None:
     add_other_stack(stack, "Billing")
     assert "1 unwatched stack in account 123456789012 (us-east-1)" in run_status()

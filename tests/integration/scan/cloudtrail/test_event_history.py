@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any
@@ -143,8 +144,8 @@ class TestAuthors:
         shop.records.append(late)
         assert shop.scan() == []
         assert "Possibly by mal or ana" in shop.account.run("status").out
-        for command in (("status", "--format", "csv"), ("history",)):
-            assert "possibly mal or ana" in shop.account.run(*command).out, command
+        assert "possibly by mal or ana" in shop.account.run("history").out
+        assert "possibly mal or ana" in shop.account.run("status", "--format", "csv").out
 
     def test_writer_of_another_value_is_named_only_as_an_earlier_writer(self, shop: Shop) -> None:
         shop.edit("ana", VisibilityTimeout="90")
@@ -155,8 +156,8 @@ class TestAuthors:
         assert (status.get("who"), status["earlierWriters"]) == (None, ["ana"])
         shop.records.append(late)
         text = shop.account.run("explain", "Shop", "Jobs", "--source", "cloudformation").out
-        assert "mal: SetQueueAttributes" in text
-        assert "earlier writer: ana: SetQueueAttributes" in text
+        assert re.search(r"[Bb]y mal, .* UTC, with SetQueueAttributes", text)
+        assert re.search(r"earlier writer: ana, .* UTC, with SetQueueAttributes", text)
 
     @pytest.mark.parametrize("is_late", [False, True])
     def test_deletion_alerts_at_once_and_names_only_who_deleted(self, shop: Shop, is_late: bool) -> None:

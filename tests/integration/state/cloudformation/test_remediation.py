@@ -29,7 +29,7 @@ def test_revert_needs_no_bucket_but_accept_does(account: Account) -> None:
     assert (refused.status, "--control-bucket" in refused.err) == (1, True)
     reverted = account.run(*REVERT)
     assert (reverted.status, account.get_timeout()) == (0, 30)
-    assert "no accepted values" in reverted.err
+    assert "can undo accepted" in reverted.err
     assert all(call.startswith(("Describe", "Get", "List")) for call in account.cfn.calls)
 
 

@@ -35,7 +35,7 @@ def test_account_without_cdkd_is_scanned_strictly_without_setup(account: Account
     clean = account.run("drift", "--all")
     assert (clean.status, clean.err.splitlines()[0]) == (
         0,
-        "Covered CloudFormation: 1 stack (us-east-1)",
+        "Searched CloudFormation: 1 stack (us-east-1)",
     )
     account.sqs.tag_queue(QueueUrl=account.url, Tags={"added": "manually"})
     result = account.run("drift", "Shop")

@@ -44,28 +44,20 @@ def build_report(*resources: Resource, rules: str = "") -> StackReport:
 
 def test_text_report_is_ordered_by_severity() -> None:
     lines = [line.text for line in format_report(build_report(TIMEOUT, ADMIN))]
-    assert lines.index("  CRITICAL") < lines.index("  ~ Zrole (AWS::IAM::Role)")
-    assert lines.index("  MEDIUM") < lines.index("  ~ AQueue (AWS::SQS::Queue)")
-    assert lines.index("  CRITICAL") < lines.index("  MEDIUM")
+    assert lines.index("  ~ Zrole (AWS::IAM::Role)") < lines.index("  ~ AQueue (AWS::SQS::Queue)")
 
 
 @pytest.mark.parametrize(
     ("resource", "verbose", "expected"),
     [
-        (TIMEOUT, False, "medium: behaviour may differ"),
-        (TIMEOUT, True, "medium: behaviour may differ [G5] (modified)"),
-        (ADMIN, False, "critical: administrator access is granted (undeclared)"),
-        (
-            ADMIN,
-            True,
-            "critical: administrator access is granted [A-ADMIN, IAM.1, CIS AWS v5.0.0 1.15] (undeclared)",
-        ),
+        (ADMIN, False, "CRITICAL  administrator access is granted"),
+        (ADMIN, True, "CRITICAL  administrator access is granted [A-ADMIN, IAM.1, CIS AWS v5.0.0 1.15]"),
     ],
 )
 def test_only_verbose_text_has_rule_codes(resource: Resource, verbose: bool, expected: str) -> None:
     lines = [line.text.strip() for line in format_report(build_report(resource), verbose=verbose)]
 
-    assert [line.partition(", id ")[0] for line in lines if ", id " in line] == [expected]
+    assert expected in lines
 
 
 def test_json_severities_are_ordered_by_level() -> None:
@@ -149,7 +141,7 @@ reason = "orders are processed twice"
         [
             ('[[severity]]\ntype = "x"\nreason = "r"\nlevel = "bad"', "level: .*'critical', 'high'"),
             ('[[severity]]\nlevel = "low"\nreason = "why"', "path or rule is required"),
-            ('[[severity]]\ntype = "x"\nlevel = "low"', "reason: Field required"),
+            ('[[severity]]\ntype = "x"\nlevel = "low"', "reason in entry 1 of severity: must be set"),
             ('[[severity]]\ntype = "x"\nlevle = "low"', "levle: no such setting"),
             ("severity = 3", r"its own \[\[severity\]\]"),
         ],

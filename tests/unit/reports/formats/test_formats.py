@@ -122,9 +122,9 @@ class TestMarkdown:
         title, _, *table = render("markdown", scan).partition("\n\nHidden")[0].splitlines()
         assert title == "### Driftwarden: 4 findings in 1 stack, 1 hidden"
         cells = [line.split(" | ") for line in table[2:]]
-        assert [row[2] for row in cells] == ["`Url`", "`Topic`", "`Orders`", "`Orders`"]
-        assert cells[1][3] == "deleted"
-        assert cells[2][3] == "`VisibilityTimeout` modified: `30 -> 120`"
+        assert [row[2].split()[0] for row in cells] == ["`Url", "`Topic", "`Orders", "`Orders"]
+        assert cells[1][3].startswith("the topic was deleted.")
+        assert cells[2][4] == "`VisibilityTimeout: 30 -> 120`"
 
     def test_uncompared_resources_are_listed(self, scan: ScanReport, clean: ScanReport) -> None:
         assert "- `Shop` (eu-west-1, cdkd): `Db` (`AWS::RDS::DBInstance`), readFailed" in render(
@@ -139,12 +139,12 @@ class TestMarkdown:
             outside = re.sub(r"(`+)(?!`).*?(?<!`)\1(?!`)", "", line)
             assert not set(outside) & set("<>@[=")
             if line.startswith("| "):
-                assert len(re.findall(r"(?<!\\)\|", line)) == 6
+                assert len(re.findall(r"(?<!\\)\|", line)) == 7
 
     def test_backticks_do_not_close_code_span(self, scan: ScanReport) -> None:
         row = replace(scan.findings[0], logical_id="`a``b`")
         scan.findings[:] = [row]
-        assert "| ``` `a``b` ``` |" in render("markdown", scan)
+        assert f"| ``` `a``b` ({row.resource_type}) ``` |" in render("markdown", scan)
 
     @pytest.mark.slow
     def test_fits_github_comment_limit(self, make_large_view: Callable[[int], ScanReport]) -> None:

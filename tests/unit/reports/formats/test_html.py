@@ -72,7 +72,7 @@ def test_fields_have_labels_and_cells_have_headings(scan: ScanReport) -> None:
 
 
 def test_command_is_escaped(scan: ScanReport) -> None:
-    page = render(scan.model_copy(update={"stack": "<i>-\x1b <u>"}))
+    page = render(scan.model_copy(update={"region": "<i>-\x1b <u>"}))
     assert "<span>&#39;&lt;i&gt;-" in page
     assert not re.search("<i>|<u>|\x1b", page)
 
@@ -82,7 +82,7 @@ def test_every_finding_has_a_next_step(scan: ScanReport) -> None:
     page = render(scan.model_copy(update={"findings": findings}))
     page = re.sub("</?span>", "", page)
     url, topic, timeout, tags = page.split('aria-label="Next steps"')[1:]
-    assert "--revert --only Url-id" in url
+    assert "drift Url-id" in url
     assert "cdkd orphan" in topic
     assert "accept Orders-id --reason" in timeout
     assert "To undo Orders:Tags" in tags

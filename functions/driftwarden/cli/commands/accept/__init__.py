@@ -29,6 +29,12 @@ class AcceptOptions(ResponseOptions):
     withdraw: bool
 
     def __post_init__(self) -> None:
+        for name in self.names:
+            if ":" in name and not name.startswith("arn:"):
+                raise UsageError(
+                    f"To accept {name}, name only its finding's id. `driftwarden status` and "
+                    "`driftwarden drift` print the ids."
+                )
         if not self.withdraw and not self.reason.strip():
             raise UsageError("Say why the change stays: add --reason TEXT.")
         if self.ignore_file and not self.withdraw and not has_readable_text(self.reason):

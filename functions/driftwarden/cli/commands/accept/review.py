@@ -5,20 +5,21 @@ An acceptance suppresses a finding while it has one live value, so it must recor
 
 from __future__ import annotations
 
-from typing import Final
+import shlex
 
 from driftwarden.cli.lookup.rule_edit import could_be_credential
 from driftwarden.cli.lookup.selection import SelectedFinding
+from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import format_cli_command
-from driftwarden.core.findings import Finding
+from driftwarden.core.findings import Finding, Suppression, SuppressionKind
+from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.remediation.accept import AcceptedValue, find_refusal
-
-_SUPPRESSED: Final = "it is already accepted, ignored or declared by another stack"
+from driftwarden.reports.description import describe_suppression
 
 
 class NotAcceptableError(Exception):
@@ -33,7 +34,7 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
     if finding is None:
         raise _build_outdated_report_error(session, item)
     if finding.suppression:
-        raise NotAcceptableError(_SUPPRESSED)
+        raise NotAcceptableError(_explain_suppression(item.id, finding.suppression))
     if not item.is_named and item.has_unfinished_deploy:
         raise NotAcceptableError("an unfinished or failed deploy may have set it. To accept it, name its id")
     if session.ignore_file:
@@ -50,6 +51,15 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
             f"it is critical ({finding.severity.reason}). To accept it, name its id: {item.id}"
         )
     return value
+
+
+def _explain_suppression(finding_id: str, suppression: Suppression) -> str:
+    text = f"it is already hidden ({describe_suppression(suppression)})"
+    if not suppression.is_exception:
+        return text
+    verb = "accept" if suppression.kind is SuppressionKind.ACCEPTANCE else "ignore"
+    command = shlex.join(("driftwarden", verb, finding_id, "--withdraw", *list_scan_arguments()))
+    return f"{text}. To change the expiry or the reason, first run `{command}`"
 
 
 def _check_rule_can_pin(item: SelectedFinding, finding: Finding) -> None:
@@ -78,8 +88,8 @@ def _read_reported_value(session: CommandSession, item: SelectedFinding, finding
     # All masked values look alike, so without an alert the user cannot know that this is a new one.
     if finding.is_masked and _has_unsent_change(item.stored.history, tracked):
         raise NotAcceptableError(
-            f"the masked value changed again at {tracked.timeline.since}, and no alert has said so yet. "
-            "Wait for that alert, and review it"
+            f"the masked value changed again at {format_time(tracked.timeline.since)}, and no alert has "
+            "said so yet. Wait for that alert, and review it"
         )
     value_hash = ""
     if tracked.evidence.observation:

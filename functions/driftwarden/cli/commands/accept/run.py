@@ -6,7 +6,7 @@ An acceptance is stored beside the rule file. With `--ignore-file`, it is a rule
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from driftwarden.cli.commands.accept import AcceptOptions
@@ -26,16 +26,18 @@ from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.findings import Finding
-from driftwarden.core.formatting.lines import StyledLine, format_change_lines
+from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
 from driftwarden.core.property_paths import is_within
 from driftwarden.remediation.accept import AcceptedValue, store_acceptances
+from driftwarden.reports.description import FindingDetails, describe_edits
 from driftwarden.reports.rule_text import format_ignore_rule
+from driftwarden.reports.text import format_entry
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
 from driftwarden.state.control import ControlStore
 
@@ -93,7 +95,6 @@ def run_accept(options: AcceptOptions) -> int:
 def _review_findings(session: CommandSession, findings: Sequence[SelectedFinding]) -> list[_Reviewed]:
     """Print the findings, and return those that can be accepted. Raises UsageError for a named one."""
     reviewed = []
-    lines: list[StyledLine] = []
     refusals = []
     for item in findings:
         try:
@@ -107,23 +108,28 @@ def _review_findings(session: CommandSession, findings: Sequence[SelectedFinding
             refusals.append(StyledLine(escape_controls(text), "warn"))
         else:
             reviewed.append(_Reviewed(item, value))
-            lines += _format_preview(session, item, value.finding)
-    session.out.print_lines([*lines, *refusals])
+    session.out.print_lines([*_format_preview(session, reviewed), *refusals])
     return reviewed
 
 
-def _format_preview(session: CommandSession, item: SelectedFinding, finding: Finding) -> Iterator[StyledLine]:
-    yield StyledLine(f"{finding.logical_id} in stack {item.stack.description}")
-    yield from format_change_lines(format_path(finding.path), finding.expected, finding.live)
-    yield StyledLine(f"        {finding.severity.level}: {finding.severity.reason}")
-    tracked = item.stored.tracked
-    if tracked is None:
-        explain = format_cli_command(session.deployment.name, "explain", item.id)
-        yield StyledLine(f"        Author: not looked up yet; run `{explain}`")
-        return
-    yield StyledLine(f"        Author: {escape_controls(tracked.author_description)}")
-    if finding.is_masked:
-        yield StyledLine(f"        This is the masked value that a scan found at {tracked.timeline.since}.")
+def _format_preview(session: CommandSession, reviewed: Sequence[_Reviewed]) -> Iterator[StyledLine]:
+    by_resource = group_by(reviewed, lambda entry: (entry.item.stack, entry.item.details.resource))
+    for (stack, resource), group in by_resource.items():
+        yield StyledLine(f"{resource} in stack {stack.description}")
+        for entry in describe_edits(map(_describe_value, group)):
+            yield from format_entry(entry, shows_ids=False)
+        if unknown := [item.id for item, _ in group if item.stored.tracked is None]:
+            explain = format_cli_command(session.deployment.name, "explain", unknown[0])
+            yield StyledLine(f"    For the author, run `{explain}`", "dim")
+
+
+def _describe_value(reviewed: _Reviewed) -> FindingDetails:
+    details = reviewed.item.details
+    tracked = reviewed.item.stored.tracked
+    if tracked and reviewed.value.finding.is_masked:
+        note = f"This is the masked value that a scan found at {format_time(tracked.timeline.since)}."
+        return replace(details, notes=[*details.notes, note])
+    return details
 
 
 def _format_request(count: int, expires: str) -> str:

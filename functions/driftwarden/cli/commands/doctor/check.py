@@ -12,9 +12,9 @@ from driftwarden.fleet.deployment.lookup import translate_aws_errors
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """The result of one check. `fix` is empty if it passed."""
+    """The result of one check. `fix` is empty if it passed, and for `info`, an unused option."""
 
-    status: Literal["ok", "warn", "fail"]
+    status: Literal["ok", "info", "warn", "fail"]
     check: str
     message: str
     fix: str = ""

@@ -18,7 +18,7 @@ from driftwarden.core.deployment_outputs import (
     CHAT_OUTPUT,
     URGENT_OUTPUT,
 )
-from driftwarden.core.formatting.names import join_names
+from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.installation import advise_change
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.notifications.sinks.sns import get_owner_topic_prefix, is_confirmed, iter_subscriptions
@@ -102,7 +102,7 @@ def _check_concurrency(deployment: Deployment, functions: Sequence[str]) -> Iter
         fix = f"Run `aws lambda delete-function-concurrency --function-name NAME --region {region}`."
         yield Check("fail", "concurrency", message, fix)
     else:
-        yield Check("ok", "concurrency", f"{len(functions)} function(s) can run.")
+        yield Check("ok", "concurrency", f"{format_count(len(functions), 'function')} can run.")
 
 
 def _check_alarms(deployment: Deployment, names: Sequence[str]) -> Iterator[Check]:
@@ -152,7 +152,8 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
 
     existing = sum(len(entries) for entries in subscriptions.values())
     if existing < declared:
-        message = f"{declared - existing} configured subscription(s) expired unconfirmed or were cancelled."
+        missing = format_count(declared - existing, "configured subscription")
+        message = f"{missing} expired unconfirmed or got cancelled."
         yield Check("fail", "subscriptions", message, "Subscribe them again in the SNS console.")
 
 
@@ -160,9 +161,9 @@ def _check_unsubscribed_topic(deployment: Deployment, name: str, topic: str, *, 
     """A topic without subscribers fails if an alarm or an alert would reach nobody."""
     stack = deployment.main
     if topic == stack.outputs.get(CHAT_OUTPUT):
-        return Check("ok", name, "No chat channel is connected.")
+        return Check("info", name, "No chat channel is connected.")
     if topic == stack.outputs.get(URGENT_OUTPUT):
-        return Check("ok", name, "No pager is connected.")
+        return Check("info", name, "No pager is connected.")
 
     if topic == stack.outputs.get(ALARMS_OUTPUT):
         is_needed = True

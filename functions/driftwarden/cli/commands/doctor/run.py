@@ -54,7 +54,7 @@ def _print_checks(checks: Iterable[Check], out: ConsoleOutput) -> int:
 
 def _format_check(result: Check) -> StyledLine:
     text = f"{result.status.upper():4}  {result.check}: {result.message}"
-    if result.status == "ok":
+    if result.status in ("ok", "info"):
         return StyledLine(text)
     style: Style = "bad" if result.status == "fail" else "warn"
     return StyledLine(f"{text} Fix: {result.fix}", style)
@@ -77,7 +77,7 @@ def run_checks(clients: Clients, name: str, *, send_test: bool = False) -> Itera
 def _check_schema_age() -> Check:
     taken = get_schema_date()
     days = (datetime.now(UTC).date() - taken).days
-    message = f"This CLI has AWS's resource schemas of {taken}, {days} day(s) old."
+    message = f"This CLI has AWS's resource schemas of {taken}, {format_count(days, 'day')} old."
     if days <= _MAX_SCHEMA_AGE_DAYS:
         return Check("ok", "schemas", message)
     fix = "Upgrade the CLI and the deployment."

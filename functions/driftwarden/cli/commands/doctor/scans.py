@@ -41,7 +41,7 @@ def check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Chec
         yield from (build_failure(name, f"{gap.source}: {gap.reason}") for gap in inventory.gaps)
     elif inventory.members:
         count = sum(not member.ref.is_placeholder for member in inventory.members)
-        yield Check("ok", name, f"It has {count} stack(s).")
+        yield Check("ok", name, f"It has {format_count(count, 'stack')}.")
     else:
         fix = advise_change("check `source`, `include`, `regions` and `state_prefix`")
         yield Check("warn", name, "It has no stacks.", f"To add some, {fix}.")
@@ -132,4 +132,4 @@ def _check_permissions(name: str, report: ScanReport, command: str) -> Check | N
     advice = " ".join(f"{entry.logical_id}: {entry.reason}" for entry in denied[:_MAX_LISTED_DENIALS])
     if len(denied) > _MAX_LISTED_DENIALS:
         advice += f" `{command}` lists the others."
-    return Check("fail", name, f"Reads of {len(denied)} resource(s) were denied.", advice)
+    return Check("fail", name, f"Reads of {format_count(len(denied), 'resource')} were denied.", advice)

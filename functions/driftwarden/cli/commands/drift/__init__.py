@@ -162,7 +162,6 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
 )
 @click.option(
     "--expires",
-    type=click.DateTime(["%Y-%m-%d"]),
     metavar="YYYY-MM-DD",
     callback=parse_expiry,
     help="With --accept: the last day (UTC) on which the values are accepted.",

@@ -9,7 +9,7 @@ from driftwarden.cli.session import CommandSession
 def confirm_changes(session: CommandSession, options: DriftOptions, change_count: int, question: str) -> bool:
     """Return whether to proceed: there are changes, this is not a dry run, and the user agrees."""
     if options.dry_run:
-        session.out.print_line("Dry run — nothing was locked, and nothing was changed.")
+        session.out.print_line("Dry run. Nothing was changed.")
         return False
     if not change_count:
         session.out.print_line(f"Nothing here can be {options.action}ed.")

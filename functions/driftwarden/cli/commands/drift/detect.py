@@ -15,6 +15,7 @@ from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.batches import SourceStacks
 from driftwarden.cli.commands.drift.scan_many import scan_sources
 from driftwarden.cli.exit_codes import FAILED
+from driftwarden.cli.lookup.coverage import SOURCE_NAMES
 from driftwarden.cli.lookup.selectors import warn_unmatched_paths
 from driftwarden.cli.options import INTERACTIVE_HINT, is_terminal
 from driftwarden.cli.session import CommandSession, warn_about_stack
@@ -27,6 +28,8 @@ from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import SELECT_ALL
 from driftwarden.reports.display import format_levels, list_warnings
 from driftwarden.reports.formats import FORMATS, render_chunks
+from driftwarden.reports.summary_line import format_summary
+from driftwarden.reports.text import MARKS
 from driftwarden.scan.resource.costly_reads import describe_omitted_reads
 from driftwarden.scan.stack import PreviewCallback
 
@@ -57,8 +60,8 @@ class _Totals:
         self.levels.update(levels)
         self.resource_types.update(resource.resource_type for resource in resources)
 
-    def format(self, unlisted: int) -> str:
-        """Return the line. `unlisted` is the number of sources and regions that could not be listed."""
+    def format(self, unlisted: Sequence[StackReport]) -> str:
+        """Return the line. `unlisted` has a report for each source and region that could not be listed."""
         levels = ""
         if self.levels:
             levels = f" ({format_levels(self.levels.elements())})"
@@ -67,7 +70,8 @@ class _Totals:
         if self.uncompared:
             parts.append(f"{format_count(self.uncompared, 'stack')} not fully compared")
         if unlisted:
-            parts.append(f"{format_count(unlisted, 'source')} of stacks not readable")
+            places = (f"{SOURCE_NAMES[item.ref.source]} {item.ref.region}".rstrip() for item in unlisted)
+            parts.append(f"not readable: {', '.join(places)}")
         return "; ".join(parts)
 
 
@@ -98,9 +102,7 @@ def scan_and_report(
                 totals.add(report)
             if options.interactive and report.findings:
                 drifted.append(report)
-            # The text report includes its warnings; any other output would hide them from the user.
-            if session.out.json or options.output_file:
-                warn_about_stack(session, report.ref, list_warnings(report.warnings, report.resources))
+            _print_beside_document(session, options, report)
             # A report has no origin if the stack's state could not be loaded.
             has_failed = report.origin is None and report not in unreadable
             if has_failed:
@@ -123,10 +125,18 @@ def scan_and_report(
         _warn_about_unused_rules(session, options, rule_usage)
     _note_omitted_reads(session, sources, totals)
     if options.all_stacks:
-        session.out.print_line(totals.format(len(unreadable)))
+        session.out.print_line(totals.format(unreadable))
     if totals.levels:
         _offer_responses(session, options, sources_to_scan, drifted)
     return combine_exit_codes(*exit_codes)
+
+
+def _print_beside_document(session: CommandSession, options: DriftOptions, report: StackReport) -> None:
+    """Print what a document or a file would hide from the user, or from the log of a CI job."""
+    if session.out.json or options.output_file:
+        warn_about_stack(session, report.ref, list_warnings(report.warnings, report.resources))
+    if options.output_file:
+        session.out.print_lines([format_summary(report)])
 
 
 def _offer_responses(
@@ -138,6 +148,7 @@ def _offer_responses(
     """Walk through the findings of `reports`, or else mention how to."""
     if not options.interactive:
         if is_terminal() and not (session.out.json or options.output_file):
+            session.out.print_note(MARKS)
             session.out.print_note(INTERACTIVE_HINT)
         return
 
@@ -149,6 +160,7 @@ def _offer_responses(
     for source in sources:
         kind = source.session.store.kind
         items += iter_scanned_items(source.session, [item for item in reports if item.ref.source is kind])
+    session.out.print_deferred_notes()
     walk_through(session.out, items)
 
 
@@ -188,7 +200,7 @@ def _write_reports(session: CommandSession, options: DriftOptions, reports: Iter
 
     started = datetime.now(UTC)
     bucket = None
-    if output_format == "html":  # The page offers the approval gate of a stack's scanner.
+    if output_format in ("html", "asff"):  # Their commands depend on the stack's scanner.
         with suppress(ConfigurationError):
             bucket = require_reports_bucket(session)
 

@@ -22,6 +22,7 @@ from driftwarden.cli.session import CommandSession, warn_about_stack
 from driftwarden.core.advice import NAME_DEPLOYMENT, PROPOSED_RULE_FILE, SOURCE_ADVICE, format_cli_command
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, StateUnreadable
 from driftwarden.core.findings import Finding, StackReport
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import StackRef, StackState
 from driftwarden.remediation.accept import accept, is_acceptable, plan_accept
@@ -45,10 +46,10 @@ def remediate_stacks(
     """
     if options.revert:
         refs = _exclude_managed_stacks(session, options, refs)
-        if not session.store.control.has_bucket:
+        if not (session.store.control.has_bucket or options.ignore_file):
             session.out.warn(
-                "no bucket was found, so no accepted values or stored ignore rules are kept. If you "
-                "have any, run this in the account of your deployment, or pass --control-bucket."
+                "this can undo accepted and ignored values. If you have any, add --ignore-file, or run this "
+                "in the account of your deployment."
             )
 
     loaded = load_states(session, refs, raise_errors=len(refs) == 1)
@@ -161,7 +162,7 @@ def _accept(session: CommandSession, options: DriftOptions, scanned: StackScanDe
     session.out.print_lines(render_not_compared(scanned.report))
 
     advice = SOURCE_ADVICE[ref.source]
-    fields = {"stack": format_stack(ref), "count": plan.count}
+    fields = {"stack": format_stack(ref), "values": format_count(plan.count, "value")}
     if plan.count and not (options.dry_run or options.yes):
         session.store.control.check_can_accept(ref)
     if confirm_changes(session, options, plan.count, f"{advice.accept_prompt.format(**fields)}?"):

@@ -17,6 +17,7 @@ from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult, StackReport
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path, matches_path
 from driftwarden.core.model import Outcome, Path, StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
@@ -155,11 +156,11 @@ def _format_revert_prompt(
 ) -> str:
     stack_label = format_stack(plan.ref)
     step_count = sum(job.step is not None for job in jobs)
-    revert_text = f"Revert {step_count} resource(s) of {stack_label}"
+    revert_text = f"Revert {format_count(step_count, 'resource')} of {stack_label}"
     removed = list_removed(plan, removals)
     if not removed:
         return f"{revert_text}?"
-    removal_text = f"REMOVE {len(removed)} undeclared value(s) ({summarize_names(removed)})"
+    removal_text = f"REMOVE {format_count(len(removed), 'undeclared value')} ({summarize_names(removed)})"
     if step_count:
         return f"{revert_text}, and {removal_text}?"
     return f"{removal_text} from {stack_label}?"

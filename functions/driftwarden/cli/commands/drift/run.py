@@ -8,7 +8,6 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.batches import SourceStacks
 from driftwarden.cli.commands.drift.detect import ReportWriter, scan_and_report
@@ -19,13 +18,14 @@ from driftwarden.cli.lookup.scans import build_scan_settings
 from driftwarden.cli.lookup.selectors import parse_selectors
 from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
 from driftwarden.cli.session import CommandSession, create_session
-from driftwarden.core.errors import StateError, UsageError
+from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import StackReport, UndeclaredMode
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.core.stack_query import is_pattern
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import build_unreadable_report
 
@@ -52,18 +52,6 @@ def _run(options: DriftOptions, write: ReportWriter | None = None) -> int:
         action=options.action,
         trusts_absence=not options.remediates,
     )
-    try:
-        return _select_and_run(session, options, write)
-    except StateError as error:
-        if not (options.revert and mentions_denial(str(error))):
-            raise
-        raise StateError(
-            f"{error} A revert with your own permissions needs read and write access to the stack's "
-            "resources, which Driftwarden's IAM policies for people do not grant."
-        ) from error
-
-
-def _select_and_run(session: CommandSession, options: DriftOptions, write: ReportWriter | None) -> int:
     # An id selects only its finding, also if it is written without --only.
     names = [name for name in options.stacks if not is_finding_id(name)]
     ids = [name for name in options.stacks if is_finding_id(name)]
@@ -78,7 +66,8 @@ def _select_and_run(session: CommandSession, options: DriftOptions, write: Repor
             early_settings = pool.submit(settings_builder.build, session)
         refs = _select_stacks(search, names, only, all_stacks=options.all_stacks)
 
-    search.coverage.print_summary(refs)
+    if options.all_stacks or options.verbose or any(map(is_pattern, names)):
+        search.coverage.print_summary(refs)  # Stacks in other places would otherwise look clean.
     if options.remediates:
         _refuse_other_regions(session, search.coverage.other_regions)
         search.coverage.require_one_source(refs, f"--{options.action}")

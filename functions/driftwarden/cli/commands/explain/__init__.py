@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from pathlib import Path
 
 import click
 
@@ -12,6 +13,7 @@ from driftwarden.cli.options import (
     account_option,
     connection_options,
     deployment_option,
+    ignore_file_option,
     pass_options,
     reports_option,
     stack_regions_option,
@@ -26,6 +28,7 @@ class ExplainOptions(ScannerDataOptions):
     resource: str
     account: str
     regions: tuple[str, ...]
+    ignore_file: Path | None
     as_json: bool
 
 
@@ -45,6 +48,7 @@ class ExplainOptions(ScannerDataOptions):
 @stack_regions_option
 @reports_option
 @deployment_option
+@ignore_file_option
 @click.option(
     "--json", "as_json", is_flag=True, help="Print only the live values, as JSON with secrets masked."
 )
@@ -55,7 +59,7 @@ def explain(options: ExplainOptions) -> int:
 
     Name a finding's id, or a resource: by its physical name, its ARN, its CDK construct path (such as
     Shop/Orders), or its stack and logical id. An id is enough for any account and region that the deployment
-    scans, and shows only that finding. --verbose shows the whole resource, each finding's rule code, and why
+    scans, and shows only that edit. --verbose shows the whole resource, its history, more commands, and why
     each value is or is not a finding.
 
     If you name only a stack, it shows whether the deployment scans it, its last scan, and why each finding

@@ -5,11 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from driftwarden.core.findings import ResourceResult, StackReport
+from driftwarden.cli.output.entries import add_author
+from driftwarden.core.findings import Finding, ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.findings.model.edits import Author
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.reports.description import Entry, FindingDetails, describe_edits
+from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.scan.explanation import Explanation
 
@@ -46,13 +49,29 @@ class ResourceDetails:
             return []
         return [f for f in self.history.findings if f.logical_id == self.logical_id]
 
-    def select_finding(self) -> ResourceDetails:
-        """Return the details of the finding `finding_id` alone."""
-        findings = tuple(item for item in self.report.findings if item.id == self.finding_id)
+    @property
+    def known_authors(self) -> dict[str, Author]:
+        """The authors by path: those that were just looked up, or else those in the history."""
+        stored = {item.path: item.attribution.author for item in self.tracked if item.attribution.author}
+        return stored | dict(self.authors)
+
+    def list_entries(self, findings: Sequence[Finding]) -> list[Entry]:
+        """Group findings of the resource into edits, with their authors."""
+        authors = self.known_authors
+        converted = (FindingDetails.from_finding(finding, self.resource) for finding in findings)
+        return describe_edits(add_author(item, authors.get(item.path)) for item in converted)
+
+    def select_edit(self) -> ResourceDetails:
+        """Return the details of the finding `finding_id`, and of the others of the same edit."""
+        ids = {self.finding_id}
+        for entry in self.list_entries(sort_findings(self.report.findings)):
+            if any(item.id == self.finding_id for item in entry.findings):
+                ids.update(item.id for item in entry.findings)
+        findings = tuple(item for item in self.report.findings if item.id in ids)
         paths = {format_path(item.path) for item in findings}
         history = self.history
         if history:
-            tracked = [item for item in self.tracked if history.get_id(item) == self.finding_id]
+            tracked = [item for item in self.tracked if history.get_id(item) in ids]
             history = history.model_copy(update={"findings": tracked})
         return replace(
             self,

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, mentions_denial
 from driftwarden.cli.commands.explain import ExplainOptions
 from driftwarden.cli.commands.explain.details import ResourceDetails
 from driftwarden.cli.commands.explain.stack import explain_stack
@@ -39,10 +39,11 @@ from driftwarden.core.errors import (
     StateNotFound,
     UsageError,
 )
-from driftwarden.core.finding_ids import complete_id, is_finding_id
+from driftwarden.core.finding_ids import complete_id, is_finding_id, is_id_part
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.names import format_untrusted, join_names
 from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.model import (
     NotComparedCause,
     Outcome,
@@ -53,7 +54,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.core.stack_query import is_pattern
+from driftwarden.core.stack_query import StackQuery, is_pattern
 from driftwarden.findings.model.edits import Author
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.findings.model.history import FindingHistory
@@ -70,7 +71,7 @@ from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import mask_value
 from driftwarden.secrets.output.physical_ids import mask_physical_id
 
-_REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket")
+_REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket", "ignore_file")
 _MAX_EXPLAINED: Final = 3
 """Resources can share a name, as a bucket and its policy do."""
 _MAX_CHOICES: Final = 10
@@ -89,7 +90,9 @@ def run_explain(options: ExplainOptions) -> int:
         Exit code 0, even if the resource has drifted.
     """
     options = _apply_arn(options)
-    session = create_session(options, prints_document=options.as_json, regions=options.regions)
+    session = create_session(
+        options, prints_document=options.as_json, regions=options.regions, ignore_file=options.ignore_file
+    )
     target = options.target
     if options.resource or is_finding_id(target):
         return _explain_selected(session, options)
@@ -139,6 +142,8 @@ def _explain_named(session: CommandSession, options: ExplainOptions, error: Drif
     resources = find_named_resources(session, search, options.target, options.account)
     if resources is None:
         raise error
+    if not resources and is_id_part(options.target):
+        raise UsageError(StackQuery(options.target).describe_unknown(()))
     if not resources:
         raise type(error)(f"{error} {_describe_search(session, options, search, error)}")
     if len(resources) > _MAX_EXPLAINED or (options.as_json and len(resources) > 1):
@@ -171,6 +176,12 @@ def _describe_search(
     """Say that no resource has the name, and where the search has not looked."""
     if options.account not in ("", session.clients.account_id):
         return f"No finding names such a resource. To search account {options.account}, add --role-arn."
+    failures = search.coverage.failures.values()
+    if failures and all(map(mentions_denial, failures)):  # As under the viewer and responder policies.
+        return (
+            "No finding names such a resource. It may exist without drift, or be unwatched, in a stack that "
+            "your credentials cannot read."
+        )
     problem = "It is no physical name or ARN in the stacks that were searched."
     if isinstance(error, StateNotFound):  # It names the places already.
         return problem
@@ -189,8 +200,10 @@ def _explain_resource(
     `name` is a finding's id, which limits the output to that finding, or a name of the resource.
     """
     stack = stored.stack
+    needs_rule_file = False
     try:
         source = _open_stack(session, options.target, stored)
+        needs_rule_file = not (options.ignore_file or source.store.control.has_bucket)
         rules: tuple[FileRule, ...] = ()
         if not options.as_json:
             rules = load_ignore_rules(source)
@@ -208,10 +221,12 @@ def _explain_resource(
         if options.as_json or not (stored.logical_id and stored.report):
             raise
         reason = _describe_read_error(error)
-        session.out.warn(f"showing the scan of {stored.report.finished_at}, not live values. {reason}")
+        time = format_time(stored.report.finished_at)
+        session.out.warn(f"showing the scan of {time}, not live values. {reason}")
         details = _build_from_report(session, stored.report, stored.logical_id)
 
     commands = _build_commands(details.report, stack, stored.report, options.deployment)
+    commands = replace(commands, needs_rule_file=needs_rule_file)
     details = replace(details, finding_id=name, history=stored.history)
     if bucket and stored.report:
         key = build_report_key(stack, stored.report.finished_at, stored.report.scan_id)

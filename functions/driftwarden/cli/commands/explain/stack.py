@@ -9,11 +9,14 @@ from datetime import UTC, datetime, timedelta
 from driftwarden.cli.commands.explain import ExplainOptions
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
+from driftwarden.cli.output.entries import convert_tracked
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
 from driftwarden.core.errors import DeploymentNotFound, PublishError
-from driftwarden.core.formatting.lines import StyledLine
-from driftwarden.core.formatting.timestamps import format_age, format_timestamp, parse_timestamp
+from driftwarden.core.formatting.lines import Style, StyledLine
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.timestamps import format_time, format_timestamp, parse_timestamp
+from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
@@ -27,6 +30,7 @@ from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.notifications.known_authors import add_shared_authors
 from driftwarden.notifications.reasons import explain_alerts
 from driftwarden.notifications.situation import Situation
+from driftwarden.reports.description import describe_edits
 from driftwarden.reports.storage.keys import HISTORIES, build_stack_path
 from driftwarden.reports.text import SEVERITY_STYLES
 from driftwarden.state.control import open_control_store
@@ -100,7 +104,9 @@ def _describe_watcher(
     watched: WatchedStacks, stack: StackId, target: ScanTarget | None, history: FindingHistory
 ) -> Iterator[StyledLine]:
     if history.destroyed_at:
-        yield StyledLine(f"{stack.description} no longer existed at {history.destroyed_at}.", "warn")
+        yield StyledLine(
+            f"{stack.description} no longer existed at {format_time(history.destroyed_at)}.", "warn"
+        )
     elif isinstance(target, FleetScanTarget):
         yield StyledLine(f"{stack.description} is watched by fleet {target.name}.", "title")
     elif target:
@@ -142,17 +148,17 @@ def _explain_alerts(
 def _describe_findings(
     history: FindingHistory, reasons: Sequence[tuple[TrackedFinding, str]]
 ) -> Iterator[StyledLine]:
-    for finding, reason in reasons:
-        if finding.is_open:
-            state = "open"
-            style = SEVERITY_STYLES[finding.level]
-        else:
-            state = finding.state
-            style = "dim"
-        yield StyledLine("")
-        yield StyledLine(f"{finding.level} ({state})  {finding.logical_id}: {finding.description}", style)
-        yield StyledLine(f"  {history.get_id(finding)}", "dim")
-        yield StyledLine(f"  {reason}")
+    groups = group_by(reasons, lambda pair: (_get_state(pair[0]), pair[1]))
+    for (state, reason), group in groups.items():
+        for entry in describe_edits(convert_tracked(history.get_id(item), item) for item, _ in group):
+            style: Style = "dim"
+            if state == "open":
+                style = SEVERITY_STYLES[entry.level]
+            yield StyledLine("")
+            yield StyledLine(f"{entry.level} ({state})  {entry.resource.name}: {entry.title}", style)
+            for finding in entry.findings:
+                yield StyledLine(f"  {finding.id}  {finding.path}".rstrip(), "dim")
+            yield StyledLine(f"  {reason}")
     yield StyledLine("")
     if history.waiting_event:
         yield StyledLine(f"{history.waiting_event} Its edit, if any, is not known yet.", "warn")
@@ -162,7 +168,13 @@ def _describe_findings(
         yield StyledLine(f"Not alerted yet: {notice.message}", "warn")
     for problem in history.problems:
         if not problem.ended_at:
-            yield StyledLine(f"Since {problem.since}: {problem.message}", "warn")
+            yield StyledLine(f"Since {format_time(problem.since)}: {problem.message}", "warn")
+
+
+def _get_state(finding: TrackedFinding) -> str:
+    if finding.is_open:
+        return "open"
+    return finding.state.value
 
 
 def _describe_gaps(watched: WatchedStacks, history: FindingHistory) -> Iterator[StyledLine]:
@@ -182,24 +194,21 @@ def _describe_gaps(watched: WatchedStacks, history: FindingHistory) -> Iterator[
 def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
     """Yield the time of the last full scan, or why it failed, and that of any later partial scan."""
     last = history.last_scan
-    now = format_timestamp(datetime.now(UTC))
     if last and last.problem:  # A failed scan also sets `scanned_at`.
         time = ""
         if history.scanned_at == history.updated_at:
-            time = f" at {history.scanned_at}"
+            time = f" at {format_time(history.scanned_at)}"
         yield StyledLine(f"The last scan failed{time}. {last.problem}", "bad")
         return
     if history.scanned_at:
         counts = ""
         if last and last.resources:
-            counts = f" {last.checked:,} of {last.resources:,} resource(s) were compared fully."
-        yield StyledLine(
-            f"Last full scan: {history.scanned_at} ({format_age(history.scanned_at, now)} ago).{counts}"
-        )
+            counts = f" Fully compared: {last.checked:,} of {format_count(last.resources, 'resource')}."
+        yield StyledLine(f"Last full scan: {format_time(history.scanned_at)}.{counts}")
     else:
         yield StyledLine("It has not been scanned fully yet, so nothing is known about drift.", "warn")
     if history.updated_at > history.scanned_at:
-        yield StyledLine(f"Last scan of changed resources: {history.updated_at}.")
+        yield StyledLine(f"Last scan of changed resources: {format_time(history.updated_at)}.")
 
 
 def _describe_next_scan(watched: WatchedStacks, target: ScanTarget, history: FindingHistory) -> StyledLine:
@@ -223,7 +232,8 @@ def _describe_next_scan(watched: WatchedStacks, target: ScanTarget, history: Fin
     if not since:
         return StyledLine(f"{label}: within {target.interval_minutes:,} minutes.{note}")
     due = parse_timestamp(since) + timedelta(minutes=target.interval_minutes)
+    time = format_time(format_timestamp(due))
     if due < datetime.now(UTC):
         doctor = watched.format_command("doctor")
-        return StyledLine(f"{label}: overdue since {format_timestamp(due)}. Run `{doctor}`.", "warn")
-    return StyledLine(f"{label}: by {format_timestamp(due)}.{note}")
+        return StyledLine(f"{label}: overdue since {time}. Run `{doctor}`.", "warn")
+    return StyledLine(f"{label}: by {time}.{note}")

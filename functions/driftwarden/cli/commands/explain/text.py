@@ -9,22 +9,25 @@ from typing import Final
 
 from driftwarden.cli.commands.explain.details import ResourceDetails
 from driftwarden.compare.rules.explain import Verdict
+from driftwarden.compare.severity.revert_concerns import is_plain_weakening
 from driftwarden.core.finding_ids import is_finding_id
-from driftwarden.core.findings import Finding, StackReport
+from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST
 from driftwarden.findings.model.value_hashes import identify_value
-from driftwarden.reports.display import format_resource, sort_findings, sort_suppressed
+from driftwarden.reports.description import ResourceName, describe_write
+from driftwarden.reports.display import sort_findings, sort_suppressed, summarize_children
 from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.stack_commands import StackCommands
-from driftwarden.reports.text import format_finding, format_report
+from driftwarden.reports.text import format_entry, format_omitted, format_report
 from driftwarden.scan.decisions import ORIGIN_SOURCE
 from driftwarden.scan.explanation import Explanation
 from driftwarden.scan.snapshots.origin import DeployEvidence
@@ -32,6 +35,7 @@ from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
 _MAX_RULES: Final = 25
+_MAX_REVERTED: Final = 20
 _LOOKUP_LIMITS: Final = (
     "Events take minutes to appear, and data events and events older than 90 days are not available."
 )
@@ -42,67 +46,94 @@ def format_explanation(
 ) -> Iterator[StyledLine]:
     """Yield the lines of `explain`.
 
-    A finding's id gets one screen about that finding. With `verbose`, it gets the whole resource, and the
-    decision about each value.
+    A finding's id selects its edit, and a name all edits of the resource. The commands are for one finding.
+    `verbose` shows the whole resource, with its history, more commands, and the decision about each value.
     """
-    if is_finding_id(details.finding_id) and not verbose:
-        return _format_one_finding(details, commands)
-    return _format_whole_resource(details, commands, verbose=verbose)
-
-
-def _format_one_finding(whole: ResourceDetails, commands: StackCommands) -> Iterator[StyledLine]:
-    details = whole.select_finding()
-    report = details.report
-    findings = sort_findings(report.findings)
-    yield from _format_heading(details, ("console",))
-    for finding in findings:
-        yield from format_finding(replace(finding, id=""))
-    suppressed = tuple(sort_suppressed(report.findings))
-    yield from _format_scan(replace(report, findings=suppressed))
-    yield from _format_missing_finding(details)
-    paths = {format_path(finding.path) for finding in findings}
-    yield from _format_section("DEPLOYS", (row.rule for row in _list_origins(details) if row.path in paths))
-    yield from _format_section("WHO", _format_authors(details))
-    if findings:
-        for item in details.tracked:
-            yield StyledLine(f"    first seen {item.timeline.first_seen}", "dim")
-    else:
-        yield from _format_history(details)
-
-    steps = _iter_next_steps(details, commands, findings)
-    yield from _format_section("NEXT STEP", (f"- {step}" for step in steps if not step.is_secondary))
-    more = "the rule code, the history, the report's link and ignore rules"
-    if others := len(sort_findings(whole.report.findings)) - len(findings):
-        more = f"{format_count(others, 'other finding')} of this resource, and more details"
-    yield StyledLine(f"  --verbose adds {more}.", "dim")
-
-
-def _format_whole_resource(
-    details: ResourceDetails, commands: StackCommands, *, verbose: bool
-) -> Iterator[StyledLine]:
-    report = details.report
+    total = len(sort_findings(details.report.findings))
+    is_whole = verbose or not is_finding_id(details.finding_id)
+    if not is_whole:
+        details = details.select_edit()
     # The finding that was asked for comes first.
-    findings = sorted(sort_findings(report.findings), key=lambda item: item.id != details.finding_id)
-    yield from _format_heading(details, ("construct", "physical id", "console", "report"))
-    lines = _format_scan(report, verbose=verbose, lists_gaps=True)
-    yield from lines
-    if not lines:
-        yield StyledLine("  no drift: all comparable properties have their expected values", "good")
-    yield from _format_missing_finding(details)
-    origins = (f"{row.path}: {row.verdict}. {row.rule}" for row in _list_origins(details))
-    yield from _format_section("DEPLOYS", origins)
-    yield from _format_section("WHO", _format_authors(details))
-    yield from _format_history(details)
+    findings = sorted(sort_findings(details.report.findings), key=lambda item: item.id != details.finding_id)
+
+    yield from _format_heading(details, verbose=verbose)
+    yield from _format_result(details, findings, verbose=verbose, is_whole=is_whole)
+    origins = _list_origins(details)
+    if not is_whole:
+        paths = {format_path(finding.path) for finding in findings}
+        origins = [row for row in origins if row.path in paths]
+    yield from _format_section("DEPLOYS", (f"{row.path}: {row.verdict}. {row.rule}" for row in origins))
+    yield from _format_section("CLOUDTRAIL", dict.fromkeys(_format_writes(details, findings)))
+    if verbose or not findings:
+        yield from _format_history(details)
+    elif times := [item.timeline.first_seen for item in details.tracked if item.is_open]:
+        yield StyledLine(f"  first seen {format_time(min(times))}", "dim")
 
     if verbose:
         yield from _format_section("DECISIONS", map(str, details.decisions), "dim")
-    elif unchecked := [row.path for row in details.decisions if row.verdict is Verdict.NOT_CHECKED]:
-        paths = ", ".join(dict.fromkeys(re.sub(r"\[\d+\]", "[*]", path) for path in unchecked))
-        yield from _format_section("NOT CHECKED", [f"{paths} (--verbose gives the reasons)"], "dim")
+        yield from _format_all_steps(details, commands, findings)
+        return
+    if is_whole:
+        yield from _format_uncompared_paths(details)
+    yield from _format_first_steps(details, commands, findings, total - len(findings))
 
+
+def _format_result(
+    details: ResourceDetails, findings: Sequence[Finding], *, verbose: bool, is_whole: bool
+) -> Iterator[StyledLine]:
+    """Yield the edits, the hidden findings, what was not compared and the warnings."""
+    shown, omitted = summarize_children(findings)
+    for entry in details.list_entries(shown):
+        yield from format_entry(entry, verbose=verbose, shows_ids=is_whole or len(shown) > 1)
+    yield from map(format_omitted, omitted)
+
+    report = details.report
+    # A scan of one resource is partial on purpose.
+    warnings = tuple(text for text in report.warnings if text != PARTIAL_SCAN_WARNING)
+    rest = replace(report, findings=tuple(sort_suppressed(report.findings)), warnings=warnings)
+    lines = list(format_report(rest, lists_gaps=is_whole))[1:-1]  # Without the stack's title and summary.
+    yield from lines
+    if is_whole and not (findings or lines):
+        yield StyledLine("  no drift: all comparable properties have their expected values", "good")
+    yield from _format_missing_finding(details)
+
+
+def _format_uncompared_paths(details: ResourceDetails) -> Iterator[StyledLine]:
+    if unchecked := [row.path for row in details.decisions if row.verdict is Verdict.NOT_CHECKED]:
+        paths = ", ".join(dict.fromkeys(re.sub(r"\[\d+\]", "[*]", path) for path in unchecked))
+        yield from _format_section("NOT COMPARED", [f"{paths} (--verbose gives the reasons)"], "dim")
+
+
+def _format_first_steps(
+    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding], omitted: int
+) -> Iterator[StyledLine]:
+    """Yield the main commands for the first finding. `omitted` counts the findings that are not shown."""
+    steps = _iter_next_steps(details, commands, findings[:1], _select_reverted(details, findings))
+    yield from _format_section("NEXT STEP", (f"- {step}" for step in steps if not step.is_secondary))
+    if len(findings) > 1:
+        yield StyledLine("  A command acts only on the ids that it names. For another finding, use its id.")
+    more = "the rule code, the history, the report's link and ignore rules"
+    if omitted:
+        more = f"{format_count(omitted, 'other finding')} of this resource, and more details"
+    if findings or omitted:
+        yield StyledLine(f"  --verbose adds {more}.", "dim")
+
+
+def _select_reverted(details: ResourceDetails, findings: Sequence[Finding]) -> list[str]:
+    """Return the ids of the first edit that one revert may cover. An id lifts the guard for containment."""
+    shown, _ = summarize_children(findings)
+    if not shown:
+        return []
+    ids = {item.id for item in details.list_entries(shown)[0].findings[:_MAX_REVERTED]}
+    return [item.id for item in shown if item.id in ids and item.revertible and is_plain_weakening(item)]
+
+
+def _format_all_steps(
+    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
+) -> Iterator[StyledLine]:
     steps = _iter_next_steps(details, commands, findings)
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps))
-    rules = _format_rules(report.ref.name, [f for f in findings if f.path])
+    rules = _format_rules(details.report.ref.name, [f for f in findings if f.path])
     for line in _format_section("IGNORE RULES", rules):
         yield replace(line, may_wrap=False)
 
@@ -119,42 +150,33 @@ def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iter
         yield from (StyledLine(f"  {title}"), *body)
 
 
-def _format_scan(report: StackReport, *, verbose: bool = False, lists_gaps: bool = False) -> list[StyledLine]:
-    """Return the findings, what was not compared and the warnings, without the stack's title and summary."""
-    # The heading has these identifiers, and a scan of one resource is partial on purpose.
-    shown = replace(
-        report,
-        resources=tuple(replace(item, physical_id="", construct_path="") for item in report.resources),
-        warnings=tuple(text for text in report.warnings if text != PARTIAL_SCAN_WARNING),
-    )
-    return list(format_report(shown, verbose=verbose, lists_gaps=lists_gaps))[1:-1]
-
-
 def _format_missing_finding(details: ResourceDetails) -> Iterator[StyledLine]:
     name = details.finding_id
     if details.resource and is_finding_id(name) and all(item.id != name for item in details.report.findings):
         yield StyledLine(f"  this scan has no difference with the id {name}; see HISTORY", "warn")
 
 
-def _format_heading(details: ResourceDetails, labels: Sequence[str]) -> Iterator[StyledLine]:
-    """Yield the title, and those of the identifiers and links in `labels` that are known."""
+def _format_heading(details: ResourceDetails, *, verbose: bool) -> Iterator[StyledLine]:
+    """Yield the title and the link to the console. `verbose` adds the full names and the report's link."""
     subject = details.logical_id
-    identifiers = {"report": details.report_url}
+    identifiers = {}
     if resource := details.resource:
-        subject = format_resource(resource)
-        identifiers |= {
-            "construct": resource.construct_path,
-            "physical id": resource.physical_id,
-            "console": resource.console_url,
-        }
+        subject = str(ResourceName.from_result(resource))
+        if verbose and resource.construct_path:
+            identifiers = {"logical id": resource.logical_id, "construct": resource.construct_path}
+        if verbose:
+            identifiers["physical id"] = resource.physical_id
+        identifiers["console"] = resource.console_url
+    if verbose:
+        identifiers["report"] = details.report_url
 
     report = details.report
     place = report.ref.region
     if report.account:
         place += f", account {report.account}"
     yield StyledLine(escape_controls(f"{subject} in {report.ref.name} ({place})"), "title")
-    for label in labels:
-        if value := identifiers.get(label):
+    for label, value in identifiers.items():
+        if value:
             yield StyledLine(f"  {label}: {escape_controls(value)}", "dim", may_wrap=False)
 
 
@@ -165,22 +187,21 @@ def _format_history(details: ResourceDetails) -> Iterator[StyledLine]:
     yield from _format_section("HISTORY", lines or ["no earlier findings for this resource"], "dim")
 
 
-def _format_authors(details: ResourceDetails) -> Iterator[str]:
-    stored = {item.path: item.attribution.author for item in details.tracked if item.attribution.author}
-    authors = stored | dict(details.authors)
-    for path, author in authors.items():
-        prefix = ""
-        if path and len(authors) > 1:
-            prefix = f"{path}: "
-        if author.who:
-            yield prefix + author.who.description
-            yield f"  {author.who.url}"
+def _format_writes(details: ResourceDetails, findings: Sequence[Finding]) -> Iterator[str]:
+    """Yield the link to each write, with its author unless an entry has named them."""
+    open_paths = {format_path(finding.path) for finding in findings}
+    for path, author in details.known_authors.items():
+        who = author.who
+        if who is None:
+            yield _LOOKUP_LIMITS
+        elif path in open_paths:
+            yield f"{who.event} ({who.tool}): {who.url}"
         else:
-            yield f"{prefix}{replace(author, identities=author.writers).description}. {_LOOKUP_LIMITS}"
+            yield f"{path or 'the resource'} was changed {describe_write(who)} ({who.tool}): {who.url}"
         for writer in author.identities:
             if writer.is_earlier:
-                yield f"{prefix}earlier writer: {writer.name}: {writer.event} at {writer.time}, {writer.tool}"
-                yield f"  {writer.url}"
+                write = f"{writer.name}, {format_time(writer.time)}, with {writer.event} ({writer.tool})"
+                yield f"earlier writer: {write}: {writer.url}"
 
 
 def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
@@ -198,13 +219,14 @@ def _format_status(finding: TrackedFinding, history: FindingHistory) -> str:
     """Format a status such as `persisting since ..., first seen ..., seen 6 times, last alerted ...`."""
     sent = history.sent.alerts.get(finding.revisions.id)
     if sent and sent.grouping == IN_DIGEST:
-        alerted = f"queued for the digest {sent.at}"
+        alerted = f"queued for the digest {format_time(sent.at)}"
     elif sent:
-        alerted = f"last alerted {sent.at}"
+        alerted = f"last alerted {format_time(sent.at)}"
     else:
         alerted = "not alerted yet"
     text = (
-        f"{finding.state.value} since {finding.timeline.since}, first seen {finding.timeline.first_seen}, "
+        f"{finding.state.value} since {format_time(finding.timeline.since)}, "
+        f"first seen {format_time(finding.timeline.first_seen)}, "
         f"seen {format_count(finding.timeline.count, 'time')}, {alerted}"
     )
     if finding.end_reason:
@@ -213,10 +235,14 @@ def _format_status(finding: TrackedFinding, history: FindingHistory) -> str:
 
 
 def _iter_next_steps(
-    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
+    details: ResourceDetails,
+    commands: StackCommands,
+    findings: Sequence[Finding],
+    same_edit: Sequence[str] = (),
 ) -> Iterator[NextStep]:
     """Yield the ways to resolve the findings, and then the advice for a clean or uncompared resource."""
-    yield from commands.iter_remediation_steps([_add_status(details, finding) for finding in findings])
+    with_status = [_add_status(details, finding) for finding in findings]
+    yield from commands.iter_remediation_steps(with_status, same_edit)
     yield from _offer_keep(details, commands, findings)
     if findings and not commands.ref.is_placeholder:
         yield NextStep("Deploying the same template does not undo a change", is_secondary=True)

@@ -19,6 +19,9 @@ from driftwarden.cli.output.listing import ListingEntry, describe_location, form
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import UsageError
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.timestamps import format_time
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.log.event import FindingEvent
 from driftwarden.findings.log.objects import LogObject, list_log
@@ -27,6 +30,7 @@ from driftwarden.findings.model.finding import END_REASONS, FindingState
 from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.deployment.filters import StackFilter
 from driftwarden.fleet.report.collect import StoredResults, load_summaries
+from driftwarden.reports.description import ResourceName, describe_actor
 from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -102,9 +106,9 @@ def _print_events(out: ConsoleOutput, events: Sequence[FindingEvent], period: _P
         out.print_json({"since": since, "until": until, "events": [event.to_dict() for event in events]})
         return
 
-    entries = [_build_entry(event) for event in events]
+    entries = [_build_entry(group) for group in group_by(events, _identify_edit).values()]
     out.print_lines(format_entries(entries, out.width))
-    summary = f"{len(events):,} event(s)"
+    summary = format_count(len(events), "event")
     if since:
         summary += f" since {since}"
     if until:
@@ -171,20 +175,31 @@ def _load_pending(
     return pending
 
 
-def _build_entry(event: FindingEvent) -> ListingEntry:
-    finding = f"{event.construct_path or event.logical_id}:{event.path}".removesuffix(":")
+def _identify_edit(event: FindingEvent) -> tuple[object, ...]:
+    outcome = (event.event, event.severity, event.actor, event.reason, event.expires, event.plan_id)
+    return event.stack_id, event.logical_id, event.occurred_at, outcome
+
+
+def _build_entry(events: Sequence[FindingEvent]) -> ListingEntry:
+    """Build the entry of events that differ only in their finding."""
+    event = events[0]
+    name = ResourceName(event.logical_id, construct_path=event.construct_path).name
+    findings = [[f"{name}:{item.path}".removesuffix(":"), item.finding_id] for item in events]
     location = describe_location(stack=event.stack, account=event.account, region=event.region)
     severity = (event.severity or "").ljust(len(SeverityLevel.CRITICAL))
     details = [event.reason]
     if event.actor:
-        details.append(f"by {event.actor}")
+        details.append(describe_actor(event.actor))
     if event.expires:
         details.append(f"until {event.expires}")
     if event.plan_id:
         details.append(f"plan {event.plan_id[:12]}")
+    scope = location
+    if len(findings) == 1:
+        scope = [*findings[0], *location]
     return ListingEntry(
         label=event.event,
         severity=event.severity,
-        lines=[[severity, finding, *location], [event.occurred_at, event.finding_id], details],
-        scope=[finding, event.finding_id, *location],
+        lines=[[severity, format_time(event.occurred_at), *location], *findings, details],
+        scope=scope,
     )

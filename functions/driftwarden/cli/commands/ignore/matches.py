@@ -16,6 +16,7 @@ from driftwarden.cli.session import CommandSession, StateLocation
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackId
@@ -23,11 +24,12 @@ from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
-from driftwarden.reports.display import format_difference, format_levels
+from driftwarden.reports.description import describe_edits
+from driftwarden.reports.display import format_levels
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.latest import load_report_at
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.reports.text import SEVERITY_STYLES
+from driftwarden.reports.text import format_entry
 
 _MAX_LISTED: Final = 50
 
@@ -82,22 +84,20 @@ def _search_histories(
 
 
 def format_matches(title: str, matches: Sequence[SelectedFinding]) -> Iterator[StyledLine]:
-    """Yield a count, and the most severe findings under their stacks. Each part has its own short line."""
+    """Yield a count, and the most severe findings under their stacks."""
     levels = format_levels(item.level for item in matches) or "none"
     stacks = len({item.stack for item in matches})
-    yield StyledLine(f"{title}: {levels}, in {stacks:,} stack(s).")
+    yield StyledLine(f"{title}: {levels}, in {format_count(stacks, 'stack')}.")
 
     listed = sorted(matches, key=lambda item: item.level.rank)[:_MAX_LISTED]
     for stack, group in group_by(listed, lambda item: item.stack).items():
         yield StyledLine(escape_controls(f"  {stack.description}"), "title")
-        for item in group:
-            yield StyledLine(
-                escape_controls(f"    {item.level}  {item.location}"), SEVERITY_STYLES[item.level]
-            )
-            if item.finding:
-                yield StyledLine(escape_controls(f"      {format_difference(item.finding)}"))
-            if tracked := item.stored.tracked:
-                yield StyledLine(escape_controls(f"      Author: {tracked.author_description}"), "dim")
+        for resource, findings in group_by(
+            (item.details for item in group), lambda item: item.resource
+        ).items():
+            yield StyledLine(f"  ~ {resource}")
+            for entry in describe_edits(findings):
+                yield from format_entry(entry, shows_ids=False)
     if len(matches) > _MAX_LISTED:
         yield StyledLine(f"  and {len(matches) - _MAX_LISTED:,} more")
 

@@ -28,11 +28,11 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.reports.description import Entry
 from driftwarden.reports.rule_text import (
     format_author_rule,
     format_creator_rule,
@@ -206,10 +206,9 @@ def _warn_if_uncovered(
     if tracked is None:
         session.out.warn(f"the rule hides {target.location} only if CloudTrail shows that {role} set it.")
     elif tracked.is_open and not is_covered:
-        author = escape_controls(tracked.author_description)
-        session.out.warn(
-            f"the rule does not hide the finding's present {tracked.level} value. Its author: {author}."
-        )
+        entry = Entry([target.details])
+        problem = f"the rule does not hide the finding's present {tracked.level} value."
+        session.out.warn(" ".join(filter(None, (problem, entry.author, entry.notes))))
 
 
 def _is_in_address_list(finding: Finding) -> bool:

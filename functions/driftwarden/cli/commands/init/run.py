@@ -21,7 +21,7 @@ from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.lookup.states import load_states
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import ConfigurationError, StateError, StateNotFound, UsageError
-from driftwarden.core.formatting.names import join_names
+from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.core.settings import SUBSCRIBER_FORMAT
@@ -95,7 +95,7 @@ def run_init(options: InitOptions) -> int:
         session.out.warn("The alerts topic has no subscriber. Set alert_subscriptions in [defaults].")
     advice = _advise_on_deploy(session, path, deployment, tables)
     roots = {ref.root for ref in (*selection.listed, *selection.discovered)}
-    session.out.print_line(f"Wrote {path} for {len(roots)} stack(s). {advice}")
+    session.out.print_line(f"Wrote {path} for {format_count(len(roots), 'stack')}. {advice}")
     return SUCCESS
 
 

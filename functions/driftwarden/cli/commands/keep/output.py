@@ -17,7 +17,11 @@ from driftwarden.keep.report import KeepReport, KeepResult, Status
 from driftwarden.reports.display import format_location
 
 _MAX_NAMES: Final = 10
-_LABELS: Final = {Status.PARAMETER: "needs a parameter value", Status.DECLARED: "already declared"}
+_LABELS: Final = {
+    Status.KEPT: "would keep",
+    Status.PARAMETER: "needs a parameter value",
+    Status.DECLARED: "already declared",
+}
 
 
 def print_keep_text(

@@ -13,6 +13,7 @@ from driftwarden.cli.lookup.rule_file import get_rule_file_body, open_rule_file,
 from driftwarden.cli.options import ControlOptions, list_scan_arguments
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateConflict
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.rule_file import RuleFile, parse_rule_file
 from driftwarden.core.text_files import read_text
@@ -47,7 +48,8 @@ def validate_rules(options: LocalFileOptions) -> int:
     file = options.file
     parsed = _parse(session, read_text(file).encode(), file)
     session.out.print_line(
-        f"{file} is valid: {len(parsed.rules):,} rule(s), {len(parsed.exclusions):,} exclusion(s)."
+        f"{file} is valid: {format_count(len(parsed.rules), 'rule')}, "
+        f"{format_count(len(parsed.exclusions), 'exclusion')}."
     )
     return SUCCESS
 

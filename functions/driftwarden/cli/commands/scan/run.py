@@ -22,8 +22,9 @@ from driftwarden.cli.commands.scan import ScanOptions
 from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.exit_codes import FAILED
 from driftwarden.cli.invocation import get_invocation
+from driftwarden.cli.policies import advise_on_denial
 from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
-from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.errors import DeploymentNotFound, DriftwardenError
 from driftwarden.core.exit_codes import CLEAN, INCOMPLETE, combine_exit_codes
 from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.findings import StackReport
@@ -83,7 +84,11 @@ def run_scan(options: ScanOptions) -> int:
     """
     out = get_invocation().create_output(json=options.as_json)
     lookup = DeploymentLookup(options.deployment, [Clients(profile=options.profile)], out.print_note)
-    deployment = lookup.find()
+    try:
+        deployment = lookup.find()
+    except DeploymentNotFound as error:
+        advice = "`scan` needs a deployment. To compare stacks without one, use `driftwarden drift`."
+        raise DeploymentNotFound(advice, *error.lines) from error
     names = options.names or ("*",)
     queries = [
         StackQuery.parse(name, account=options.account, regions=options.regions, source=options.source)
@@ -117,7 +122,8 @@ def _run_target(
         fleet = scanner.event.get("fleet", "")
         return [_load_result(deployment, entry, fleet) for entry in (body, *body.get("nested", ()))]
     except DriftwardenError as error:
-        return [ScanResult(name=target.name, exit_status=FAILED, message=str(error))]
+        message = f"{advise_on_denial('scan', str(error))} {error}".lstrip()
+        return [ScanResult(name=target.name, exit_status=FAILED, message=message)]
 
 
 def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> ScanResult:
@@ -131,13 +137,28 @@ def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> Sc
             f"The scan ended with status {body['exitStatus']}, but its report is unreadable. Check that you "
             f"can read s3://{deployment.reports.name} and that the CLI has the deployment's version."
         ) from error
-    alert = "An alert was sent." if body["alerted"] else "No new alert was sent."
+    alert = _describe_alert(deployment, report, is_sent=body["alerted"])
     if fleet:
         history = load_history(deployment.reports, report.stack_id).record
         if has_due_topic_updates(history):
             alert = _describe_due_alert(deployment, fleet, history.owner)
-    message = " ".join([alert, *body["problems"]])
+    message = " ".join([alert, *body["problems"]]).strip()
     return ScanResult(name=report.stack, exit_status=report.exit_status, message=message, report=report)
+
+
+def _describe_alert(deployment: Deployment, report: ScanReport, *, is_sent: bool) -> str:
+    """Say what on-call was told. Return "" if there was nothing to tell."""
+    if report.exit_status != CLEAN:
+        if is_sent:
+            return "An alert was sent."
+        return "No new alert was sent."
+    if not is_sent:
+        return ""
+    findings = load_history(deployment.reports, report.stack_id).record.findings
+    has_ended = any(item.last_ended_at == report.finished_at and not item.is_scan_health for item in findings)
+    if has_ended and not report.findings:
+        return "On-call was told that the drift has ended."
+    return "On-call was sent an update."
 
 
 def _read_report(deployment: Deployment, key: str | None) -> bytes:
@@ -163,7 +184,7 @@ def _describe_due_alert(deployment: Deployment, fleet: str, owner: str) -> str:
         subscriptions = [entry for topic in topics for entry in iter_subscriptions(clients, topic)]
     except AWS_ERRORS:
         # The responder policy does not allow this request.
-        return f"{promise}, unless the subscription is unconfirmed. You could not list the subscriptions."
+        return f"{promise}, unless the subscription is unconfirmed."
     if any(map(is_confirmed, subscriptions)):
         return f"{promise}."
     return _UNCONFIRMED
