@@ -300,10 +300,19 @@ def test_stack_that_does_not_delete_fails_the_check_and_is_still_removed(
     emulator: Emulator, monkeypatch: pytest.MonkeyPatch, resources: dict[str, Any]
 ) -> None:
     code = {"Runtime": "python3.13", "Handler": "index.handler", "Code": {"ZipFile": FAIL_FIRST_DELETE}}
-    role, token = f"arn:aws:iam::{ACCOUNT}:role/any", {"Fn::GetAtt": ["Provider", "Arn"]}
+    role = f"arn:aws:iam::{ACCOUNT}:role/any"
     code["LoggingConfig"] = {"LogGroup": {"Ref": "Log"}}
-    resources["Log"] = {"Type": "AWS::Logs::LogGroup", "Properties": {}}
-    resources["Provider"] = {"Type": "AWS::Lambda::Function", "Properties": code | {"Role": role}}
+    provider = {
+        "Log": {"Type": "AWS::Logs::LogGroup", "Properties": {}},
+        "Provider": {
+            "Type": "AWS::Lambda::Function",
+            "Properties": code | {"Role": role, "FunctionName": "stuck"},
+        },
+    }
+    # In a stack of its own, because the emulator would delete it at the first attempt.
+    with emulator.as_environment():
+        Stack(Clients(), "Provider", print).create({}, TemplateBody=json.dumps({"Resources": provider}))
+    token = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:stuck"
     properties = {"ServiceToken": token, "Marker": str(emulator.folder / "failed-once")}
     resources["Stuck"] = {"Type": "Custom::Stuck", "Properties": properties}
     interrupt_after_install(emulator, monkeypatch)
