@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.formatting.validation import describe_field
 
 from .models import DeploymentConfig
 
@@ -42,12 +43,12 @@ def iter_warnings(config: DeploymentConfig) -> Iterator[str]:
             yield f"The alerts of owner {owner} have no subscriber. Add one to alert_owners in [defaults]."
 
 
-def _iter_strings(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:
+def _iter_strings(value: Any, path: tuple[int | str, ...] = ()) -> Iterator[tuple[str, str]]:
     if isinstance(value, str):
-        yield ".".join(path), value
+        yield describe_field(path), value
     elif isinstance(value, dict):
         for key, item in value.items():
             yield from _iter_strings(item, (*path, str(key)))
     elif isinstance(value, list):
         for index, item in enumerate(value):
-            yield from _iter_strings(item, (*path, str(index)))
+            yield from _iter_strings(item, (*path, index))

@@ -62,9 +62,11 @@ def test_every_output_shows_the_source_and_the_construct_path(monkeypatch: pytes
     stack.live["Queue"] = 5
     stack.scan()
     email, report = stack.messages[0]["email"], ScanReport.parse(stack.objects[stack.get_key(LATEST)])
-    assert "--source cloudformation" in email
-    for text in (email, *(render([report]).decode() for render in FORMATS.values())):
-        assert ("cloudformation" in text, "Shop/Queue/Resource" in text, "cdkd" in text) == (
+    assert ("Queue (AWS::SQS::Queue orders)" in email, "cdkd" in email) == (True, False)
+    for name, render in FORMATS.items():
+        text = render([report]).decode()
+        construct = "Queue" if name == "html" else "Shop/Queue/Resource"  # The page has the short name.
+        assert ("cloudformation" in text, construct in text, "cdkd" in text) == (
             True,
             True,
             False,

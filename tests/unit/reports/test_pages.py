@@ -55,7 +55,8 @@ def test_row_links_to_its_report(pages: dict[str, str], name: str) -> None:
 
 def test_report_offers_one_revert_for_a_removed_protection(pages: dict[str, str]) -> None:
     shown, _, folded = find_row(pages["report"], "Receipts").partition("Other ways to respond")
-    assert (shown.count("--revert"), shown.count("--only"), "all 4 values" in shown) == (1, 4, True)
+    (ids,) = re.findall(r"driftwarden drift (.*?) --", re.sub("<.*?>", "", shown))
+    assert (shown.count("--revert"), len(ids.split()), "all 4 values" in shown) == (1, 4, True)
     assert folded.count("driftwarden accept") == 4
 
 

@@ -65,7 +65,7 @@ def rate_size(leaf: LeafChange, resource_type: str) -> Severity | None:
         return ZERO
     was_unlimited = before == 0 and shortens_retention(leaf)
     if before is not None and not was_unlimited and _is_large_change(before, after):
-        if is_unset(leaf.before):
+        if before == default:  # A finding does not show it if the template omits the value.
             return replace(_LARGE, reason=f"{_LARGE.reason}; the default is {before:.15g}")
         return _LARGE
     return None

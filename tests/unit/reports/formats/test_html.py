@@ -124,4 +124,5 @@ def test_revert_of_possible_containment_names_one_finding() -> None:
     changes = tuple(Difference(path=path, expected=False, live=True) for path in paths)
     page = render(make_view(make_finding(Outcome.DRIFTED, "Files", "AWS::S3::Bucket", changes=changes)))
     shown, _ = page.split("Other ways to respond")
-    assert shown.count("--only") == 1
+    (ids,) = re.findall(r"driftwarden drift (.*?) --", re.sub("<.*?>", "", shown))
+    assert len(ids.split()) == 1
