@@ -314,7 +314,9 @@ def test_explain_tells_an_alert_from_a_line_in_the_digest(shop: Shop) -> None:
     for count, status in ((3, "last alerted"), (4, "queued for the digest")):
         shop.scale(count)
         shop.run()
-        assert status in " ".join(run("explain", "Web", "Service", "--verbose").out.split())
+        assert status in " ".join(
+            run("explain", "Web", "Service", "--source=cloudformation", "--verbose").out.split()
+        )
 
 
 def test_late_record_of_a_new_author_alerts_although_the_value_was_queued(shop: Shop) -> None:

@@ -41,7 +41,7 @@ def test_captured_drift_stays_open_and_only_strict_reverts_it(
     assert (get_changes(report), harness.alerts()) == ({"Orders.VisibilityTimeout": (30, 5)}, [])
     assert report["findings"][0]["seenAsDrift"]
     for plain in (drift(), drift("--revert", "-y")):
-        assert (plain.status, "template mismatch" in plain.out, "o drift" in plain.out) == (0, True, False)
+        assert (plain.status, "Template mismatch" in plain.out, "o drift" in plain.out) == (0, True, False)
     assert drift("--strict").status == 1
     assert drift("--strict", "--revert", "-y").status == 0
     assert queue.scan()["exitStatus"] == 0
