@@ -17,7 +17,7 @@ TESTS = ROOT / "tests"
 IMPORT_OF_TESTS = re.compile(
     r"^\s*(?:from|import) tests\.(?:unit|integration|e2e|conftest|benchmarks\.test_)", re.MULTILINE
 )
-FOLDERS_WITHOUT_A_PACKAGE = {"cli/cdkd_conformance", "main_paths"}
+FOLDERS_WITHOUT_A_PACKAGE = {"cli/cdkd_conformance", "main_paths", "outputs"}
 
 
 def is_package_or_module(name: Path) -> bool:
