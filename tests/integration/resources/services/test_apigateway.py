@@ -281,7 +281,8 @@ def test_authorizer_change_sends_one_patch_operation(
         authorizerResultTtlInSeconds=0,
     )
     id_params = {"restApiId": api.id, "authorizerId": result["id"]}
-    sandbox.record("Authorizer", "AWS::ApiGateway::Authorizer", result["id"], {"RestApiId": api.id})
+    declared = {"RestApiId": api.id, "AuthorizerResultTtlInSeconds": 0}
+    sandbox.record("Authorizer", "AWS::ApiGateway::Authorizer", result["id"], declared)
     operations = api.assert_round_trip(
         "Authorizer",
         lambda: api.gateway.update_authorizer(**id_params, patchOperations=[build_replace_op(path, value)]),

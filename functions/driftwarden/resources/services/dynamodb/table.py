@@ -35,7 +35,6 @@ from driftwarden.resources.spec.siblings import collect_identifiers, list_or_emp
 from driftwarden.resources.spec.sources import (
     RECORDED,
     SCHEMA_DESCRIPTION,
-    TEMPLATE_REFERENCE,
     TERRAFORM,
     UNDOCUMENTED,
 )
@@ -303,9 +302,7 @@ TABLE = ParentType(
             evidence=RECORDED,
         ),
         "PointInTimeRecoverySpecification.RecoveryPeriodInDays": Prop(
-            warn=RevertWarning("older restore points are lost", decreases, loses_data=True),
-            initial_value=35,
-            evidence=TEMPLATE_REFERENCE,
+            warn=RevertWarning("older restore points are lost", decreases, loses_data=True)
         ),
         "ProvisionedThroughput": Prop(_provisioned, write=(_BILLING_MODE, _PROVISION)),
         "ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop("table", "Read"),
