@@ -15,7 +15,8 @@ from scripts.emulator.assembly import create_stack
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.e2e.gate import GateDriver
-from tests.support.e2e.on_call import Person, respond_to_alert
+from tests.support.e2e.guides import revert_with_approval, review_findings
+from tests.support.e2e.on_call import respond_to_alert
 from tests.support.notifications.digests import build_change
 from tests.support.paths import ROOT
 
@@ -107,7 +108,7 @@ def check_digest(gate: GateDriver) -> None:
     assert b"latest.html" in s3.get_object(Bucket=bucket, Key="pages/status.html")["Body"].read()
 
 
-def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_destroyed() -> None:
+def test_each_user_follows_their_guide_and_the_deployment_is_destroyed() -> None:
     with Emulator() as emulator:
         bootstrap_like_a_company(emulator)
         bootstrap = read_bootstrap_stack(emulator)
@@ -133,18 +134,14 @@ def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_destroyed() -> 
         assert (doctor.status, "No subscriber" in doctor.out) == (0, False), doctor.output
 
         assert "is protected" in run("revert", "request", STACK, "--reason", "undo the edit").output
-        (execution,) = (
-            arn for arn in list_running_executions(emulator) if f"-run:Billing-{plan_id[:32]}" in arn
-        )
-        approve = ("revert", "approve", plan_id, "--reason", "reviewed", "--deployment", STACK)
-        Person.create(gate, "Approver").run(*approve)
-        assert gate.wait_for_execution(execution)["status"] == "SUCCEEDED"
+        check_digest(gate)
+        review_findings(gate, STACK)
+        revert_with_approval(gate, STACK, plan_id)
         assert (
             sqs.get_queue_attributes(QueueUrl=queue, AttributeNames=["All"])["Attributes"]["DelaySeconds"]
             == "1"
         )
 
-        check_digest(gate)
         sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "60"})
         pending = gate.open("Billing", source="cloudformation")
         waiting = list_running_executions(emulator)

@@ -8,7 +8,7 @@ import os
 import shlex
 from dataclasses import dataclass
 from functools import partial
-from typing import Final
+from typing import Any, Final
 from unittest.mock import patch
 
 import boto3
@@ -24,6 +24,7 @@ from tests.support.e2e.gate import GateDriver
 from tests.support.notifications.alerts import format_email
 
 _OTHER_REGION: Final = "ap-southeast-2"
+_WRITES: Final = frozenset({"s3:PutObject", "states:StartExecution"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,11 +35,12 @@ class Person:
     variables: dict[str, str]
 
     @classmethod
-    def create(cls, gate: GateDriver, name: str) -> Person:
-        """Create the user `Viewer`, `Responder` or `Approver`."""
+    def create(cls, gate: GateDriver, policy: str, user: str = "") -> Person:
+        """Create a user with the policy `Viewer`, `Responder`, `Requester` or `Approver`."""
+        name = user or policy
         iam = gate.emulator.client("iam")
         iam.create_user(UserName=name)
-        iam.attach_user_policy(UserName=name, PolicyArn=gate.deployment.outputs[f"{name}PolicyArn"])
+        iam.attach_user_policy(UserName=name, PolicyArn=gate.deployment.outputs[f"{policy}PolicyArn"])
         key = iam.create_access_key(UserName=name)["AccessKey"]
         variables = {
             "AWS_ACCESS_KEY_ID": key["AccessKeyId"],
@@ -48,6 +50,12 @@ class Person:
             "DRIFTWARDEN_CACHE_DIR": str(gate.emulator.folder / name),
         }
         return cls(gate, variables)
+
+    def create_client(self, service: Any) -> Any:
+        """Return a client in the deployment's region, for what the person does in the console."""
+        keys = (self.variables["AWS_ACCESS_KEY_ID"], self.variables["AWS_SECRET_ACCESS_KEY"])
+        session = boto3.Session(*keys, region_name=REGION)
+        return session.client(service, endpoint_url=self.gate.emulator.endpoint)
 
     def run(self, *arguments: str, status: int = 0, denied: tuple[str, ...] = ()) -> CliResult:
         """Run the CLI, and check its exit status and the actions that IAM denied."""
@@ -60,6 +68,8 @@ class Person:
             # `scan` tries this only if the fleet has not sent the alert yet, which depends on timing.
             denied += ("sns:ListSubscriptionsByTopic",)
         assert (result.status, actions) == (status, set(denied)), result.output
+        is_refused = status != 0 and not _WRITES.isdisjoint(denied)
+        assert is_refused or "AccessDenied" not in result.output, result.output
         return result
 
 
@@ -85,6 +95,11 @@ def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
         assert len(explained.err.splitlines()) <= 2, explained.err
     assert "Alerted at" in viewer.run("explain", "Billing", *option).out
     assert "DelaySeconds" in viewer.run("history", "Billing", *option).out
+    assert "DelaySeconds" in responder.run("status", "--all", *option).out
+    assert (
+        "DelaySeconds"
+        in responder.run("explain", "bills", *option, denied=("cloudformation:DescribeStacks",)).out
+    )
     for verb in ("accept", "ignore"):
         command = find_command(alert, verb)
         responder.run(*command)
@@ -93,7 +108,8 @@ def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
         responder.run(*command[:2], "--withdraw", *option)
         responder.run("scan", "Billing", *option, status=1)
         assert count_open() == 1
-    viewer.run(*find_command(alert, "accept"), status=1, denied=("s3:PutObject",))
+    refused = viewer.run(*find_command(alert, "accept"), status=1, denied=("s3:PutObject",))
+    assert "responder policy" in refused.err.partition("AccessDenied")[0]
     requested = responder.run(*find_command(alert, "request"))
     assert "DelaySeconds" in viewer.run(*find_command(requested.out, "show")).out
     _exclude_stack(responder, viewer, option)
@@ -103,14 +119,8 @@ def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
 
 def _check_limits(responder: Person) -> None:
     """Send the requests that the CLI never sends: events, a heartbeat and locks."""
-    gate, variables = responder.gate, responder.variables
-    session = boto3.Session(
-        variables["AWS_ACCESS_KEY_ID"], variables["AWS_SECRET_ACCESS_KEY"], region_name=REGION
-    )
-    functions, states, s3 = (
-        session.client(name, endpoint_url=gate.emulator.endpoint)
-        for name in ("lambda", "stepfunctions", "s3")
-    )
+    gate = responder.gate
+    functions, states, s3 = map(responder.create_client, ("lambda", "stepfunctions", "s3"))
     (output,) = (value for key, value in gate.deployment.outputs.items() if FleetScanTarget.__name__ in key)
     fleet = FleetScanTarget.model_validate_json(output)
     request = {"stack": "Billing", "region": REGION, "source": "cloudformation"}

@@ -1,0 +1,106 @@
+"""The guides for reviewers and operators, followed by people who have exactly one of the shipped policies."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from contextlib import chdir
+from typing import Any
+
+import pytest
+from botocore.exceptions import ClientError
+
+from scripts.emulator.server import ACCOUNT, REGION
+from tests.support.cli.printed_commands import find_command
+from tests.support.e2e.gate import GateDriver, PendingRun
+from tests.support.e2e.on_call import Person
+from tests.support.paths import ROOT
+
+
+def review_findings(gate: GateDriver, deployment: str) -> None:
+    """Run each command of `review-findings.md`, and open its objects, while `Billing` has a finding."""
+    viewer = Person.create(gate, "Viewer", user="Reviewer")
+    guide = (ROOT / "docs/guides/review-findings.md").read_text()
+    commands = re.findall(r"^(?:\$ )?driftwarden ([^#>\n]+)", guide, re.MULTILINE)
+    assert {"status", "history"} <= {command.split()[0] for command in commands}
+    folder = gate.emulator.folder
+    with chdir(folder):
+        for command in commands:
+            viewer.run(*shlex.split(command.replace("Shop-*", "Bill*")), "--deployment", deployment)
+
+    pages = "".join(page.read_text() for page in (folder / "drift-report").rglob("*.html"))
+    for text in (pages, (folder / "drift.csv").read_text()):
+        assert "DelaySeconds" in text
+        assert "AccessDenied" not in text
+
+    s3 = viewer.create_client("s3")
+    bucket = gate.deployment.outputs["ReportsBucket"]
+    report = s3.get_object(Bucket=bucket, Key=f"latest/{ACCOUNT}/{REGION}/cfn.Billing.json")
+    assert b"DelaySeconds" in report["Body"].read()
+    assert b"latest.html" in s3.get_object(Bucket=bucket, Key="pages/status.html")["Body"].read()
+
+
+def revert_with_approval(gate: GateDriver, deployment: str, plan_id: str) -> None:
+    """Follow `revert.md`: reject the open request for a plan, cancel a second one, and approve a third."""
+    requester = Person.create(gate, "Requester")
+    approver = Person.create(gate, "Approver")
+    option = ("--deployment", deployment)
+
+    run, review = _find_waiting_run(approver)
+    assert f"{plan_id}  open until" in approver.run("revert", "list", *option).out
+    assert "DelaySeconds: 9 -> 1" in approver.run("revert", "show", plan_id, *option).out
+    with pytest.raises(ClientError, match="AccessDenied"):
+        approver.create_client("stepfunctions").get_execution_history(executionArn=run.execution)
+    assert [denial.action for denial in gate.emulator.take_denials()] == ["states:GetExecutionHistory"]
+    _start(approver, "Decide", review["decisions"]["reject"] | {"planId": run.execution.rpartition(":")[2]})
+    _check_output(approver, run, "rejected", "The revert was rejected. Nothing was changed.")
+
+    request = ("revert", "request", *review["scope"]["findings"], "--reason", "undo drift", *option)
+    assert "requester or responder policy" in _run_denied(approver, *request)
+    requester.run(*find_command(requester.run(*request).out, "show"))
+    run, _ = _find_waiting_run(requester)
+    requester.run("revert", "cancel", run.plan_id[:12], "--reason", "not needed", *option)
+    _check_output(requester, run, "cancelled", "The request was cancelled. Nothing was changed.")
+
+    _start(requester, "Revert", review["scope"] | {"reason": "undo drift"})
+    run, _ = _find_waiting_run(approver)
+    approve = find_command(gate.render_notification("approvalRequested", run), "approve")
+    assert "approver policy" in _run_denied(requester, *approve)
+    approved = approver.run(*approve)
+    _check_output(approver, run, "reverted", "All approved changes were reverted")
+    assert "Queue (AWS::SQS::Queue bills): reverted" in approver.run(*find_command(approved.out, "show")).out
+
+
+def _run_denied(person: Person, *arguments: str) -> str:
+    """Run a command that needs another policy, and return what it prints before AWS's error."""
+    result = person.run(*arguments, status=1, denied=("states:StartExecution",))
+    return " ".join(result.err.split()).partition("AccessDenied")[0]
+
+
+def _find_waiting_run(person: Person) -> tuple[PendingRun, dict[str, Any]]:
+    """Find the only open request as the console does, and return it with its review."""
+    states = person.create_client("stepfunctions")
+    machine = person.gate.deployment.outputs["RunStateMachineArn"]
+    (execution,) = states.list_executions(stateMachineArn=machine, statusFilter="RUNNING")["executions"]
+    given = json.loads(states.describe_execution(executionArn=execution["executionArn"])["input"])
+    run = PendingRun(plan_id=given["planId"], number=given["number"], execution=execution["executionArn"])
+    person.gate.wait_for_notification("approvalRequested", run)
+    return run, given["review"]
+
+
+def _start(person: Person, machine: str, execution_input: dict[str, Any]) -> None:
+    arn = person.gate.deployment.outputs[f"{machine}StateMachineArn"]
+    states = person.create_client("stepfunctions")
+    started = states.start_execution(stateMachineArn=arn, input=json.dumps(execution_input))
+    ended = person.gate.wait_for_execution(started["executionArn"])
+    assert ended["status"] == "SUCCEEDED", ended
+
+
+def _check_output(person: Person, run: PendingRun, ending: str, summary: str) -> None:
+    person.gate.wait_for_execution(run.execution)
+    ended = person.create_client("stepfunctions").describe_execution(executionArn=run.execution)
+    assert ended["status"] == "SUCCEEDED", ended
+    output = json.loads(ended["output"])
+    assert output.pop("summary").startswith(summary)
+    assert output == {"ending": ending}
