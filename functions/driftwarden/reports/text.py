@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, Gap, GapCause, Kind, ResourceResult, StackReport
@@ -122,7 +122,7 @@ def format_entry(
         title += f" [{escape_controls(format_rule_ids(entry.findings[0]))}]"
     yield StyledLine(title, SEVERITY_STYLES[entry.level])
     for finding in entry.findings:
-        yield from _format_values(finding, width)
+        yield from format_values(finding.path, finding.expected, finding.live, width)
         facts = [describe_baseline(finding)]
         if shows_ids and finding.id:
             facts.insert(0, f"id {finding.id}")
@@ -134,9 +134,9 @@ def format_entry(
         yield StyledLine(f"      {sentence}")
 
 
-def _format_values(finding: FindingDetails, width: int) -> Iterable[StyledLine]:
-    path = finding.path
-    before, after = align_types(finding.expected, finding.live)
+def format_values(path: str, before: Any, after: Any, width: int = 0) -> Iterable[StyledLine]:
+    """Return the diff lines of one value, without what its path says. Either side can be ABSENT."""
+    before, after = align_types(before, after)
     if not path:
         return []
     if before is ABSENT and after is ABSENT:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final, TypeAlias, TypeVar
+from typing import Final, TypeAlias, TypeVar
 
 from driftwarden.core.advice import SOURCE_ADVICE
 from driftwarden.core.findings import Finding
-from driftwarden.core.formatting.lines import StyledLine, format_change_lines
+from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
@@ -33,8 +33,9 @@ from driftwarden.remediation.text.names import (
     format_resource,
     format_stack,
 )
-from driftwarden.reports.description import FindingDetails, align_types, describe_edits
+from driftwarden.reports.description import FindingDetails, describe_edits
 from driftwarden.reports.next_steps import format_deletion_advice
+from driftwarden.reports.text import format_values
 
 _GLYPHS: Final = {RefusalKind.UPDATE_NOT_SUPPORTED: "⊘", RefusalKind.LEFT_ALONE: "="}
 _T = TypeVar("_T")
@@ -98,7 +99,7 @@ def _render_removal(
             after = item.to
             how = item.how
 
-        yield from _render_values(item.path, item.from_, after)
+        yield from format_values(item.path, item.from_, after)
         yield from map(StyledLine, list_item_notes(removal.logical_id, item, format_command))
         if item.cannot:
             yield StyledLine(f"        NOT removable — {escape_controls(item.cannot)}", "warn")
@@ -125,16 +126,12 @@ def _render_edits(
         yield from (StyledLine(f"      {sentence}") for sentence in edit.sentences)
 
 
-def _render_values(path: str, before: Any, after: Any) -> Iterator[StyledLine]:
-    return format_change_lines(path, *align_types(before, after))
-
-
-def _render_accepted(finding: Finding) -> Iterator[StyledLine]:
-    return _render_values(format_path(finding.path), finding.expected, finding.live)
+def _render_accepted(finding: Finding) -> Iterable[StyledLine]:
+    return format_values(format_path(finding.path), finding.expected, finding.live)
 
 
 def _render_refused(change: PlannedChange) -> Iterator[StyledLine]:
-    yield from _render_values(change.path, change.live, change.target)
+    yield from format_values(change.path or "put back", change.live, change.target)
     yield from (StyledLine(f"        {escape_controls(text)}") for text in change.details)
 
 
@@ -191,7 +188,7 @@ def _render_step(
     yield StyledLine(f"  ~ {format_resource(step.logical_id, step.type)}", "bad")
 
     def render_change(change: PlannedChange) -> Iterator[StyledLine]:
-        yield from _render_values(change.path or "put back", change.live, change.target)
+        yield from format_values(change.path or "put back", change.live, change.target)
         yield from map(StyledLine, list_item_notes(step.logical_id, change, format_command))
 
     yield from _render_edits(step.changes, partial(describe_item, step.resource_name), render_change)
