@@ -82,7 +82,7 @@ def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
     send_change_event(gate.emulator, event, deployment=deployment)
     alert = format_email(gate.deployment.wait_for_alerts({"Billing"})["Billing"].body)
     verbs = [command[0] for command in extract_commands(alert)]
-    assert verbs == ["revert", "accept", "ignore", "explain", "scan"]
+    assert verbs == ["revert", "accept", "ignore", "explain"]
 
     def count_open() -> int:
         (row,) = json.loads(viewer.run("status", "Billing", "--json", *option).out)["stacks"]
@@ -103,7 +103,7 @@ def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
     for verb in ("accept", "ignore"):
         command = find_command(alert, verb)
         responder.run(*command)
-        responder.run(*find_command(alert, "scan"))
+        responder.run("scan", "Billing", *option)
         assert count_open() == 0
         responder.run(*command[:2], "--withdraw", *option)
         responder.run("scan", "Billing", *option, status=1)
