@@ -54,7 +54,7 @@ def label_own_topics(deployment: Deployment, topics: Sequence[str]) -> dict[str,
 
     Args:
         deployment: Supplies the outputs that name the topics.
-        topics: ARNs of all topics in its stacks. In a user's own CDK app, some belong to the application.
+        topics: ARNs of all topics in its stacks.
     """
     outputs = deployment.main.outputs
     prefix = get_owner_topic_prefix(deployment.main.name)
