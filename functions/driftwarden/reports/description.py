@@ -439,8 +439,10 @@ def describe_values(path: str, before: Any, after: Any) -> str:
     if isinstance(before, list) and isinstance(after, list):
         removed, added = diff_lists(before, after)
         # Objects on both sides are often one edited element, which the excerpts show better.
-        if bool(removed) != bool(added):
-            return describe_elements("added", added) or describe_elements("removed", removed)
+        is_edited_object = added and any(isinstance(item, Mapping) for item in removed)
+        if (added or removed) and not is_edited_object:
+            parts = (describe_elements("added", added), describe_elements("removed", removed))
+            return "; ".join(filter(None, parts))
     start = find_excerpt_start(old, new)
     return f"{_cut(old, start)} -> {_cut(new, start)}"
 

@@ -293,6 +293,8 @@ def _load_state(source: CommandSession, target: Target) -> StackState:
 
 
 def _warn_if_incomplete(session: CommandSession, report: StackReport) -> None:
+    if report.is_unsettled:
+        warn_about_stack(session, report.ref, report.warnings)
     if count := sum(map(is_incomplete, report.resources)):
         resources = format_count(count, "resource")
         warn_about_stack(session, report.ref, [f"{resources} not compared. `driftwarden drift` says why."])

@@ -30,6 +30,7 @@ _MAX_CAUSES: Final = 5
 _EXAMPLES_BY_CAUSE_COUNT: Final = {1: 5, 2: 3, 3: 2}
 """The number of examples for each cause, by the number of causes shown. More causes get one each."""
 _NAME_LENGTH: Final = 80
+_MAX_RESOURCES: Final = 3
 
 
 def format_causes(document: AlertDocument) -> list[str]:
@@ -47,6 +48,8 @@ def format_causes(document: AlertDocument) -> list[str]:
         new = [block for block in examples if block not in shown]
         shown += new
         lines = _format_examples(new, document)
+        if cause.severity.is_at_least(SeverityLevel.HIGH) and not cause.is_over:
+            lines += _format_other_resources(own, examples)
         lines += _format_rest(cause, examples, is_only_cause=len(document.causes) == 1)
         is_single_edit = cause.stack_count == len(own) == 1 and own[0].entry is not None
         if not is_single_edit:
@@ -123,6 +126,19 @@ def _format_place(block: Block) -> str:
     if block.first.managed_by:
         text += f", managed by {block.first.managed_by}"
     return text
+
+
+def _format_other_resources(blocks: Sequence[Block], examples: Sequence[Block]) -> list[str]:
+    """Name the other edited resources of the examples' stacks, which no count of stacks includes."""
+    stacks = {format_location(block.first) for block in examples}
+    names = [
+        f"{block.entry.resource.name} in {shorten_middle(block.first.stack, _NAME_LENGTH)}"
+        for block in blocks
+        if block.entry and block not in examples and format_location(block.first) in stacks
+    ]
+    if not names:
+        return []
+    return [f"  These stacks have more such edits, for example of {', '.join(names[:_MAX_RESOURCES])}."]
 
 
 def _format_rest(cause: AlertCause, examples: Sequence[Block], *, is_only_cause: bool) -> list[str]:

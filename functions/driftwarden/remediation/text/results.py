@@ -122,7 +122,8 @@ def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
         return
 
     uncompared = list(render_not_compared(report))
-    if not uncompared:
+    is_being_deployed = report.is_unsettled and report.during_deployment
+    if not (uncompared or is_being_deployed):
         has_ignored = any(
             f.suppression and f.suppression.kind is not SuppressionKind.ACCEPTANCE for f in report.findings
         )

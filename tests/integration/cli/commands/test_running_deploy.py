@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+from pathlib import Path
 
 import pytest
 
@@ -43,6 +44,22 @@ def test_without_a_snapshot_the_finding_stays(shop: WatchedCloudFormationStack, 
     output = invoke_cli_without_capsys(*command.split(), *shop.options).output
     assert "CRITICAL" in output
     assert "may be caused by a deploy" in output
+
+
+def test_accept_says_that_its_scan_was_incomplete(shop: WatchedCloudFormationStack, tmp_path: Path) -> None:
+    shop.scan()
+    start_closing_the_port(shop)
+    options = ("--reason", "intended", "--yes", "--ignore-file", str(tmp_path / "rules.toml"))
+    result = invoke_cli_without_capsys("accept", "Shop", *options, *shop.options)
+    assert "no open finding" in result.out
+    assert "a deploy is running" in result.err
+
+
+def test_revert_does_not_call_the_stack_clean(shop: WatchedCloudFormationStack) -> None:
+    shop.scan()
+    start_closing_the_port(shop)
+    result = invoke_cli_without_capsys("drift", "Shop", "--revert", "--dry-run", *shop.options)
+    assert "Comparison INCOMPLETE" in result.out
 
 
 def test_other_edit_during_the_deploy_is_reported(shop: WatchedCloudFormationStack) -> None:

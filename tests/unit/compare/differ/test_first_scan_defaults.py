@@ -127,6 +127,7 @@ def test_waiting_time_of_zero_is_found_at_once(kind: str, path: str) -> None:
 
 FROM_QUEUE = {"EventSourceArn": "arn:aws:sqs:us-east-1:111122223333:jobs"}
 FROM_STREAM = {"EventSourceArn": "arn:aws:kinesis:us-east-1:111122223333:stream/clicks"}
+FROM_KAFKA_QUEUE = {"SelfManagedKafkaEventSourceConfig": {"ConsumptionMode": "Queue"}}
 KEY = "arn:aws:kms:us-east-1:111122223333:key/11111111-2222-3333-4444-555555555555"
 CROSS_ZONE = [[{"Key": "load_balancing.cross_zone.enabled", "Value": flag}] for flag in ("false", "true")]
 
@@ -158,6 +159,8 @@ CROSS_ZONE = [[{"Key": "load_balancing.cross_zone.enabled", "Value": flag}] for 
         ("Lambda::EventSourceMapping", FROM_QUEUE, "BatchSize", (10, 100)),
         ("Lambda::EventSourceMapping", FROM_QUEUE, "MaximumBatchingWindowInSeconds", (0, 5)),
         ("Lambda::EventSourceMapping", FROM_STREAM, "BatchSize", (100, 10)),
+        ("Lambda::EventSourceMapping", FROM_STREAM, "MaximumRetryAttempts", (-1, 0)),
+        ("Lambda::EventSourceMapping", FROM_KAFKA_QUEUE, "MaximumRetryAttempts", (0, 3)),
         ("Lambda::Function", {}, "SnapStart.ApplyOn", ("None", "PublishedVersions")),
         ("RDS::DBCluster", {"Engine": "aurora-mysql"}, "StorageType", ("aurora", "aurora-iopt1")),
         ("RDS::DBInstance", {}, "DBParameterGroupName", ("default.postgres18", "default-tuned")),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, Properties
@@ -126,6 +126,15 @@ def _get_initial_batching_window(mapping: Properties) -> Any:
     return ABSENT
 
 
+def _get_initial_retries(mapping: Properties) -> int:
+    """A Kafka source in Queue mode leaves the retries to its broker."""
+    for name in ("AmazonManagedKafkaEventSourceConfig", "SelfManagedKafkaEventSourceConfig"):
+        config = mapping.get(name)
+        if isinstance(config, Mapping) and config.get("ConsumptionMode") == "Queue":
+            return 0
+    return -1
+
+
 def _needs_batching_window(mapping: Properties) -> bool:
     is_large = get_number(mapping, "BatchSize", 0) > _MAX_UNBATCHED_MESSAGES
     has_window = get_number(mapping, "MaximumBatchingWindowInSeconds", 0) > 0
@@ -230,7 +239,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
             write=_EVENT_SOURCE_MAPPING,
             unset=-1,
             warn=RevertWarning("failed batches are discarded after fewer retries", _lowers_limit),
-            initial_value=-1,
+            initial_value=_get_initial_retries,
             earlier_defaults=(10000,),
             evidence=_LIMIT_EVIDENCE,
         ),
