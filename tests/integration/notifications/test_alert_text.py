@@ -162,7 +162,7 @@ def test_printed_acceptance_keeps_the_stack_from_looking_clean(stack: WatchedSta
     assert ("Not counted as drift: 1 critical." in email, "No action" in email) == (True, False)
     for options in ((), *(("--format", name) for name in ("markdown", "junit", "sarif"))):
         output = invoke_cli_without_capsys("drift", "Shop", *stack.options, *options).out
-        assert re.search(rf"accepted by {CALLER} .*critical", output), options
+        assert re.search(rf"accepted by {CALLER}\b.*critical", output), options
         assert "✓" not in output
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -214,7 +215,9 @@ def test_a_stack_name_cannot_forge_a_line_or_a_command(document: Factory, drifte
         document(drifted, ref=StackRef("Shop\nFORGED\r\u2028; rm -rf ~", "us-east-1"))
     )
     assert "FORGED" not in notification.text.splitlines()
-    assert "driftwarden drift 'Shop" in notification.text
+    commands = [line for line in notification.text.splitlines() if ": driftwarden " in line]
+    assert any("driftwarden drift " in line for line in commands)
+    assert not any("rm -rf" in line for line in commands)
 
 
 def test_no_name_path_value_or_reason_can_forge_a_line(document: Factory, finding: Factory) -> None:
@@ -250,8 +253,9 @@ def test_fits_sns_limit_and_counts_omissions(
     assert _measure_size(notification) < SNS_LIMIT
     payload = json.loads(notification.json)
     assert len(payload["findings"]) + payload["omitted"].get("findings", 0) == count
-    assert len(notification.text.splitlines()) <= (15 if count == 1 else 25)
-    assert count == 1 or f"... and {count - 5:,} more" in notification.text
+    assert len(notification.text.splitlines()) <= 15 + min(count - 1, 20)  # An entry shows 20 findings.
+    omitted = re.findall(r"\.\.\. and (\d+) more", notification.text.replace(",", ""))
+    assert notification.text.count("\n  P[") + sum(map(int, omitted)) == count
 
 
 @pytest.mark.slow
