@@ -1,177 +1,167 @@
-"""`make demo`: find drift on a local AWS emulator, and revert, accept, ignore and keep it."""
+"""`make demo`: follow one edit from its alert to a verified revert, on a local AWS emulator."""
 
 from __future__ import annotations
 
+import json
+import shlex
+import subprocess
 import sys
-from datetime import UTC, datetime, timedelta
+from collections.abc import Collection
 from pathlib import Path
-from typing import Final
+from textwrap import indent
+from typing import Any, Final
 
-from scripts.demo.sample_stack import EDITED_VALUES, SampleStack
-from scripts.demo.walkthrough import CheckFailed, Inbox, ProgressPrinter, Walkthrough, format_message
+import click
+
+from driftwarden.gate.documents import RunStatus
+from scripts.demo.sample_stack import SampleStack
+from scripts.demo.sandbox import STACK, open_ssh, raise_timeout
+from scripts.demo.walkthrough import CheckFailed, Inbox, ProgressPrinter, format_message
 from scripts.emulator.deployment import Deployment
-from scripts.emulator.edits import EDITS, apply_edits
-from scripts.emulator.event_history import ALICE, BOB, TAGGING_JOB
-from scripts.emulator.orders import ORDERS, deploy_orders, set_tags, set_variables
-from scripts.emulator.sample_stacks import SampleStacks
+from scripts.emulator.event_history import ALICE, BOB
+from scripts.emulator.sample_stacks import STATE_BUCKET, SampleStacks, Stack
 from scripts.emulator.server import ROOT, Emulator
 
-CONFIGURATION: Final = Path(__file__).with_name("watched-stacks.toml")
-REPORT_DIRECTORY: Final = ROOT / "demo-report"
-LOG_LEVEL_PATH: Final = "Environment.Variables.LOG_LEVEL"
+_CLI: Final = Path(sys.executable).with_name("driftwarden")
+_CONFIGURATION: Final = Path(__file__).with_name("watched-stacks.toml")
+_CDKD_STACK: Final = "Billing"
+_REPORT_LINES: Final = 12
 
 
-def main() -> None:
-    """Run the demo.
+class Demo:
+    """The steps of the demo. Each raises CheckFailed if it does not have the expected result."""
 
-    Raises:
-        CheckFailed: A step did not have the expected result.
-    """
-    progress = ProgressPrinter()
-    progress.print_step("Start a local AWS emulator (MiniStack, with IAM enforced)")
-    with Emulator() as emulator:
-        samples = SampleStacks(emulator)
-        deployment = Deployment(emulator)
-        _deploy_and_edit(emulator, samples, deployment, progress)
-        inbox = Inbox(emulator.client("sqs"), deployment.alerts_queue, deployment.approvals_queue)
-        walkthrough = Walkthrough(progress=progress, inbox=inbox, environment=emulator.environment)
+    def __init__(self, emulator: Emulator, progress: ProgressPrinter) -> None:
+        self._emulator = emulator
+        self._progress = progress
+        self._deployment = Deployment(emulator)
 
-        progress.print_step("Run the scanners now instead of waiting for their schedule")
-        walkthrough.scan([ORDERS, *samples.stacks], has_drift=True)
-        progress.print_detail(
-            f"{ORDERS} has a NoEcho parameter. AWS masks its value, so that is not compared."
+    def run(self, page_folder: Path) -> None:
+        group, queue = self._deploy()
+        self._edit(group, queue)
+        deployment = self._deployment
+        inbox = Inbox(self._emulator.client("sqs"), deployment.alerts_queue, deployment.approvals_queue)
+        alert = self._read_alert(inbox)
+        self._read_report(alert["report"]["uri"])
+        plan_id = self._request_revert(inbox, alert["revertRequest"]["findings"])
+        self._approve(inbox, plan_id)
+        self._check_port(group)
+        self._save_page(page_folder)
+
+    def _deploy(self) -> tuple[str, str]:
+        """Return the physical ids of the security group and of the queue."""
+        emulator = self._emulator
+        webshop = SampleStack(STACK, emulator.client)
+        webshop.create(ROOT / "docs" / "tutorial.yaml")
+        self._progress.print_detail(f"{STACK} is a CloudFormation stack, with a security group.")
+
+        queue = emulator.client("sqs").create_queue(QueueName="invoices")["QueueUrl"]
+        billing = Stack(_CDKD_STACK)
+        billing.add("Invoices", "AWS::SQS::Queue", queue, {"QueueName": "invoices", "VisibilityTimeout": 30})
+        emulator.client("s3").create_bucket(Bucket=STATE_BUCKET)
+        SampleStacks(emulator).add(billing)
+        self._progress.print_detail(
+            f"{_CDKD_STACK} is a cdkd stack, with a queue. cdkd deploys CDK apps without CloudFormation."
         )
 
-        progress.print_step("List what is drifted now")
-        progress.print_detail(walkthrough.run_cli("status"))
+        assembly = emulator.folder / "cdk.out"
+        self._deployment.synthesize(assembly, _CONFIGURATION)
+        self._deployment.install(assembly)
+        self._progress.print_detail(
+            "Driftwarden has a scanner for each, and a workflow that approves reverts."
+        )
+        return webshop.get_physical_id("WebGroup"), queue
 
-        progress.print_step("Save the HTML report")
-        walkthrough.run_cli("status", "--format", "html", "-o", f"{REPORT_DIRECTORY}/")
+    def _edit(self, group: str, queue: str) -> None:
+        self._progress.print_step("Two people edit resources by hand")
+        open_ssh(self._emulator, group)
+        self._progress.print_detail(f"{ALICE} opens port 22 in {STACK}.")
+        raise_timeout(self._emulator, queue)
+        self._progress.print_detail(f"{BOB} raises the queue's timeout in {_CDKD_STACK}.")
+        self._progress.print_detail(
+            "On AWS, CloudTrail records who did that. Here, the demo writes the records."
+        )
 
-        finding_ids = walkthrough.read_alert(ORDERS, [LOG_LEVEL_PATH], ALICE)
-        _revert_whole_stack(walkthrough)
-        _revert_one_finding(walkthrough)
-        _show_digest(emulator, deployment, walkthrough)
-        _accept_and_ignore(walkthrough, finding_ids)
-        _keep_hotfix(emulator, walkthrough)
-    print(f"\nOpen the report from before the reverts: {(REPORT_DIRECTORY / 'index.html').as_uri()}")
+    def _read_alert(self, inbox: Inbox) -> dict[str, Any]:
+        self._progress.print_step("The scanners run, and on-call gets an alert for each stack")
+        self._run_command("scan", STACK, _CDKD_STACK, status=1)
+        alert = inbox.wait_for("The first alert", lambda body: body.get("stack") == STACK)
+        lesser = inbox.wait_for("The second alert", lambda body: body.get("stack") == _CDKD_STACK)
+        self._print_quote(f"Subject: {alert['subject']}\n\n{format_message(alert)}")
+        self._print_quote(f"Subject: {lesser['subject']}\n...")
+        if "revertRequest" not in alert:
+            raise CheckFailed("The alert offers no revert.")
+        return alert
+
+    def _read_report(self, uri: str) -> None:
+        self._progress.print_step("A security reviewer reads the JSON report in S3")
+        bucket, _, key = uri.removeprefix("s3://").partition("/")
+        report = json.load(self._emulator.client("s3").get_object(Bucket=bucket, Key=key)["Body"])
+        self._progress.print_detail(uri)
+        self._print_quote("\n".join([*json.dumps(report, indent=2).splitlines()[:_REPORT_LINES], "  ..."]))
+
+    def _request_revert(self, inbox: Inbox, ids: list[str]) -> str:
+        self._progress.print_step("On-call pastes the alert's command, and the approvers get the plan")
+        self._run_command("revert", "request", *ids, "--reason", "undo drift")
+        request = self._read_message(inbox, {"approvalRequested"})
+        return str(request["decide"]["approve"]["planId"])
+
+    def _approve(self, inbox: Inbox, plan_id: str) -> None:
+        self._progress.print_step("An operator approves. On AWS, that must be a second person")
+        self._run_command("revert", "approve", plan_id, "--reason", "reviewed")
+        self._progress.print_step("A separate function makes the write, and a new scan verifies it")
+        outcome = self._read_message(inbox, set(RunStatus))
+        if outcome["kind"] != RunStatus.REVERTED:
+            raise CheckFailed(f"The revert ended as {outcome['kind']}.")
+
+    def _check_port(self, group: str) -> None:
+        (live,) = self._emulator.client("ec2").describe_security_groups(GroupIds=[group])["SecurityGroups"]
+        ports = [rule["FromPort"] for rule in live["IpPermissions"]]
+        if ports != [443]:
+            raise CheckFailed(f"The group should allow only port 443, but allows {ports}.")
+
+    def _save_page(self, folder: Path) -> None:
+        self._progress.print_step("The status page shows what is still open: the queue's timeout")
+        self._run_command("status", "--format", "html", "-o", f"{folder}/")
+        self._progress.print_detail(f"Open {(folder / 'index.html').resolve().as_uri()}")
+
+    def _read_message(self, inbox: Inbox, kinds: Collection[str]) -> dict[str, Any]:
+        body = inbox.wait_for("The message to the approvers", lambda body: body.get("kind") in kinds)
+        self._print_quote(format_message(body))
+        return body
+
+    def _print_quote(self, text: str) -> None:
+        self._progress.print_detail("\n" + indent(text.rstrip(), "| ", lambda _: True))
+
+    def _run_command(self, *arguments: str, status: int = 0) -> None:
+        self._progress.print_detail(f"$ driftwarden {shlex.join(arguments)}")
+        result = subprocess.run(  # noqa: S603
+            [_CLI, *arguments],
+            env=self._emulator.environment,
+            capture_output=True,
+            encoding="utf-8",
+            check=False,
+        )
+        if result.returncode != status:
+            output = f"{result.stdout}{result.stderr}"
+            raise CheckFailed(f"The exit status was {result.returncode} instead of {status}:\n{output}")
 
 
-def _deploy_and_edit(
-    emulator: Emulator, samples: SampleStacks, deployment: Deployment, progress: ProgressPrinter
-) -> None:
-    progress.print_step("Deploy Driftwarden with the CDK (the slowest step)")
-    progress.print_detail(
-        "It has a Lambda function that scans each stack, and a workflow for approving reverts."
+@click.command()
+@click.argument("page_folder", type=Path, default="demo-report")
+def main(page_folder: Path) -> None:
+    """Run the demo, and save the status page in PAGE_FOLDER."""
+    progress = ProgressPrinter()
+    progress.print_step("Deploy two stacks and Driftwarden to a local AWS emulator (the slowest step)")
+    try:
+        with Emulator() as emulator:
+            Demo(emulator, progress).run(page_folder)
+    except CheckFailed as error:
+        sys.exit(f"\nThe demo failed. {error}")
+    progress.print_text(
+        "\nTo do this by hand, and to accept, ignore or keep an edit, follow docs/tutorial.md."
     )
-    assembly = emulator.folder / "cdk.out"
-    deployment.synthesize(assembly, CONFIGURATION)
-    deployment.deploy(assembly)
-
-    progress.print_step("Create sample stacks")
-    deploy_orders(emulator)
-    progress.print_detail(f"{ORDERS} (CloudFormation, by cdk deploy): a function, a queue and a nested stack")
-    samples.build()
-    for stack in samples.stacks.values():
-        progress.print_detail(f"{stack.name} (cdkd): {', '.join(stack.resources)}")
-    progress.print_detail("cdkd is a tool that deploys CDK apps without CloudFormation.")
-
-    progress.print_step("Edit live resources by hand")
-    progress.print_detail("On AWS, CloudTrail records who made an edit. Here, the demo writes those records.")
-    _set_log_level(emulator, progress, "debug")
-    apply_edits(emulator.for_author(BOB), samples)
-    for edit in EDITS:
-        progress.print_detail(f"{BOB} edits {edit.stack}/{edit.logical_id}: {edit.description}")
-
-
-def _set_log_level(emulator: Emulator, progress: ProgressPrinter, level: str) -> None:
-    set_variables(emulator.for_author(ALICE), LOG_LEVEL=level)
-    progress.print_detail(f"{ALICE} edits {ORDERS}/Worker: set LOG_LEVEL to {level}")
-
-
-def _revert_whole_stack(walkthrough: Walkthrough) -> None:
-    walkthrough.approve(walkthrough.request_revert(ORDERS))
-    walkthrough.confirm_resolution(ORDERS, [LOG_LEVEL_PATH])
-
-    walkthrough.progress.print_step(f"Read what happened in {ORDERS}")
-    history = walkthrough.run_cli("history", ORDERS)
-    walkthrough.progress.print_detail(history)
-    if not all(event in history for event in ("opened", "requested", "approved", "reverted", "ended")):
-        raise CheckFailed("The history lacks a step of the revert.")
-
-
-def _revert_one_finding(walkthrough: Walkthrough) -> None:
-    progress = walkthrough.progress
-    progress.print_step("Compare the stack Network from your own computer, which needs no deployment")
-    progress.print_detail(walkthrough.run_cli("drift", "Network", status=1))
-    walkthrough.approve(walkthrough.request_revert(*walkthrough.find_ids("Network", "WebGroup")))
-
-    progress.print_step("Compare it again. Only PrivateSubnet, which was not requested, still has drift")
-    output = walkthrough.run_cli("drift", "Network", status=1)
-    progress.print_detail(output)
-    if "WebGroup" in output or "PrivateSubnet" not in output:
-        raise CheckFailed("The revert did not change exactly the requested finding.")
-
-
-def _show_digest(emulator: Emulator, deployment: Deployment, walkthrough: Walkthrough) -> None:
-    progress = walkthrough.progress
-    progress.print_step(
-        f"Edit {ORDERS} before each of three scheduled scans. Only a tool's repeat sends no alert"
-    )
-    _set_log_level(emulator, progress, "debug")
-    alerts = [_run_scheduled_scan(deployment)]
-    for value in ("41", "42"):
-        set_tags(emulator.for_author(TAGGING_JOB), CostCenter=value)
-        progress.print_detail(f"{TAGGING_JOB} edits {ORDERS}/Worker: set the tag CostCenter to {value}")
-        alerts.append(_run_scheduled_scan(deployment))
-    if alerts != [True, True, False]:
-        raise CheckFailed(f"Only the first two scans should have alerted: {alerts}")
-
-    progress.print_step("Send the daily digest now. It has that repeat, and open critical findings")
-    response = deployment.send_digest()
-    if not response.get("sent"):
-        raise CheckFailed(f"No digest was sent: {response}")
-    digest = walkthrough.inbox.wait_for("The digest", lambda body: body.get("kind") == "digest")
-    walkthrough.print_message("on-call", digest)
-    if "CostCenter" not in format_message(digest):
-        raise CheckFailed("The digest lacks the repeated edit.")
-
-
-def _run_scheduled_scan(deployment: Deployment) -> bool:
-    """Return whether the scan alerted."""
-    return bool(deployment.scan(ORDERS, scheduledTime=datetime.now(UTC).isoformat())["alerted"])
-
-
-def _accept_and_ignore(walkthrough: Walkthrough, orders_ids: list[str]) -> None:
-    progress = walkthrough.progress
-    progress.print_step("Accept Shop's log level for a week. Any other value would alert again")
-    expires = f"{datetime.now(UTC) + timedelta(weeks=1):%Y-%m-%d}"
-    shop_ids = walkthrough.find_ids("Shop", "Worker")
-    options = ("--expires", expires, "--reason", "debugging a ticket", "--yes")
-    progress.print_detail(walkthrough.run_cli("accept", *shop_ids, *options))
-
-    progress.print_step(f"Ignore the log level of {ORDERS}, whatever its value")
-    progress.print_detail(walkthrough.run_cli("ignore", *orders_ids, "--reason", "changed daily", "--yes"))
-
-    progress.print_step("List what is still drifted. Both log levels are gone")
-    output = walkthrough.run_cli("status")
-    progress.print_detail(output)
-    if "LOG_LEVEL" in output:
-        raise CheckFailed("An accepted or ignored finding is still open.")
-
-
-def _keep_hotfix(emulator: Emulator, walkthrough: Walkthrough) -> None:
-    walkthrough.progress.print_step("Create the stack Sample from a YAML template, and edit its queue")
-    sample = SampleStack("Sample", emulator.client)
-    sample.create()
-    sample.edit()
-    for name, value in EDITED_VALUES.items():
-        walkthrough.progress.print_detail(f"Sample/Queue: set {name} to {value}")
-    walkthrough.keep_edits(sample)
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except CheckFailed as error:
-        sys.exit(f"\nThe demo failed. {error}")
+    main()

@@ -1,4 +1,4 @@
-"""The CloudFormation stack of `make demo`, and harmless edits to it."""
+"""Deploys the CloudFormation stacks of the demo, the tutorial and the end-to-end tests."""
 
 from __future__ import annotations
 

@@ -108,6 +108,19 @@ def deploy_stack() -> None:
         print(f"Stack {STACK} is deployed.")
 
 
+def open_ssh(emulator: Emulator, group: str) -> None:
+    """Let Alice open port 22 of a security group to the internet."""
+    rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
+    ec2 = emulator.for_author(ALICE).client("ec2")
+    ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
+
+
+def raise_timeout(emulator: Emulator, queue: str) -> None:
+    """Let Bob set a queue's visibility timeout to 300 seconds."""
+    sqs = emulator.for_author(BOB).client("sqs")
+    sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "300"})
+
+
 def edit_stack() -> None:
     """Open port 22 and raise the queue's timeout, outside CloudFormation and as two different people."""
     with connect() as emulator:
@@ -118,13 +131,9 @@ def edit_stack() -> None:
             f"aws ec2 authorize-security-group-ingress --group-id {group} "
             "--protocol tcp --port 22 --cidr 0.0.0.0/0"
         )
-        rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
-        emulator.for_author(ALICE).client("ec2").authorize_security_group_ingress(
-            GroupId=group, IpPermissions=[rule]
-        )
+        open_ssh(emulator, group)
         print(f"aws sqs set-queue-attributes --queue-url {queue} --attributes VisibilityTimeout=300")
-        sqs = emulator.for_author(BOB).client("sqs")
-        sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "300"})
+        raise_timeout(emulator, queue)
         print(f"Recorded in the emulator's CloudTrail as edits by {ALICE} and {BOB}.")
 
 

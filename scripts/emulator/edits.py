@@ -1,4 +1,4 @@
-"""Out-of-band edits for the demo and the end-to-end tests."""
+"""Out-of-band edits for the end-to-end tests."""
 
 from __future__ import annotations
 
@@ -17,7 +17,6 @@ class Edit:
 
     stack: str
     logical_id: str
-    description: str
     path: str
     apply: Callable[[Emulator, str], Any]
 
@@ -75,49 +74,42 @@ EDITS: Final = (
     Edit(
         stack="Shop",
         logical_id="WorkerRole",
-        description="give the worker's role a second inline policy that allows everything",
         path="Policies",
         apply=_add_admin_policy,
     ),
     Edit(
         stack="Shop",
         logical_id="Invoices",
-        description="suspend the versioning of the invoices bucket",
         path="VersioningConfiguration.Status",
         apply=_suspend_versioning,
     ),
     Edit(
         stack="Shop",
         logical_id="Invoices",
-        description="attach a policy that lets anyone read the invoices bucket",
         path="BucketPolicy",
         apply=_add_public_policy,
     ),
     Edit(
         stack="Shop",
         logical_id="Worker",
-        description="change an environment variable of the worker function",
         path="Environment.Variables.LOG_LEVEL",
         apply=_enable_debug_logging,
     ),
     Edit(
         stack="Shop",
         logical_id="OrdersRetry",
-        description="delete the retry queue",
         path="",
         apply=_delete_queue,
     ),
     Edit(
         stack="Network",
         logical_id="WebGroup",
-        description="open ssh to the internet in the web security group",
         path="SecurityGroupIngress",
         apply=_open_ssh,
     ),
     Edit(
         stack="Network",
         logical_id="PrivateSubnet",
-        description="assign public IP addresses on launch in the private subnet",
         path="MapPublicIpOnLaunch",
         apply=_enable_public_addresses,
     ),

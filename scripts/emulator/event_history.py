@@ -17,9 +17,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 
 ALICE: Final = "alice@example.com"
 BOB: Final = "bob@example.com"
-TAGGING_JOB: Final = "tagging-job"
 _ROLE: Final = "Admin"
-_TOOL_ROLES: Final = {TAGGING_JOB: "Tagger"}
 _READ_PREFIXES: Final = ("Describe", "Get", "List")
 
 
@@ -28,7 +26,7 @@ class EditRecorder:
     """Records successful writes as those of a person who uses the AWS CLI with the role `Admin`.
 
     Attributes:
-        person: The name of the role session, such as `alice@example.com`. `TAGGING_JOB` has its own role.
+        person: The name of the role session, such as `alice@example.com`.
     """
 
     endpoint: str
@@ -44,8 +42,7 @@ class EditRecorder:
     def _record_write(self, parsed: dict[str, Any], model: Any, context: dict[str, Any], **_: Any) -> None:
         if "Error" in parsed or model.name.startswith(_READ_PREFIXES):
             return
-        name = _TOOL_ROLES.get(self.person, _ROLE)
-        role = {"type": "Role", "arn": f"arn:aws:iam::{self.account}:role/{name}"}
+        role = {"type": "Role", "arn": f"arn:aws:iam::{self.account}:role/{_ROLE}"}
         record = {
             "eventID": str(uuid.uuid4()),
             "eventTime": format_timestamp(datetime.now(UTC)),
@@ -57,7 +54,7 @@ class EditRecorder:
             "userAgent": "aws-cli/2",
             "userIdentity": {
                 "type": "AssumedRole",
-                "arn": f"arn:aws:sts::{self.account}:assumed-role/{name}/{self.person}",
+                "arn": f"arn:aws:sts::{self.account}:assumed-role/{_ROLE}/{self.person}",
                 "sessionContext": {"sessionIssuer": role},
             },
             "requestParameters": context["logged_parameters"],

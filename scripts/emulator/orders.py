@@ -38,10 +38,3 @@ def set_variables(emulator: Emulator, **variables: str) -> None:
     emulator.client("lambda").update_function_configuration(
         FunctionName="order-worker", Environment={"Variables": get_variables(emulator) | variables}
     )
-
-
-def set_tags(emulator: Emulator, **tags: str) -> None:
-    """Tag the worker outside CloudFormation."""
-    client = emulator.client("lambda")
-    function = client.get_function_configuration(FunctionName="order-worker")
-    client.tag_resource(Resource=function["FunctionArn"], Tags=tags)
