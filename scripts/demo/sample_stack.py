@@ -12,7 +12,6 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.text_files import read_text
 
 TEMPLATE: Final = Path(__file__).with_name("sample-stack.yaml")
-EDITED_VALUES: Final = {"DelaySeconds": "10", "VisibilityTimeout": "90"}
 
 
 class SampleStack:
@@ -52,12 +51,6 @@ class SampleStack:
                 event.get("ResourceStatusReason") for event in events if "FAILED" in event["ResourceStatus"]
             ]
             raise DriftwardenError(f"Stack {self.name} was not {action}d: {reasons or error}") from error
-
-    def edit(self) -> None:
-        """Set `EDITED_VALUES` outside CloudFormation."""
-        self._get_client("sqs").set_queue_attributes(
-            QueueUrl=self.get_physical_id("Queue"), Attributes=EDITED_VALUES
-        )
 
     def get_physical_id(self, logical_id: str) -> str:
         """Return the physical id of one of the stack's resources."""

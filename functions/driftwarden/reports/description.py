@@ -428,6 +428,8 @@ def describe_values(path: str, before: Any, after: Any) -> str:
     """Return `3 -> 30`, or what was added and removed. Long values are cut near their first difference."""
     if before is ABSENT and after is ABSENT:
         return ""
+    if before is ABSENT and isinstance(after, int | float):
+        return f"{NOT_SET} -> {format_json(after)}"
     if before is ABSENT:
         return describe_elements("added", [omit_repeated(path, after)])
     if after is ABSENT:

@@ -40,7 +40,9 @@ _UNNAMED_ENTRY: Final = 0
 _MAX_PATH_LENGTH: Final = 48
 _TYPE_WORD: Final = re.compile(r"[A-Z]+\d*(?![a-z])|[A-Z][a-z\d]*")
 _END_OF_CLAUSE: Final = re.compile(r"[;:] | \(")
-_VAGUE_RULES: Final = frozenset({"", "G3", "G5", "A-NARROW", "B-SCALE", "B-TUNE", "C-TAGABAC", "C-TEXT"})
+_VAGUE_RULES: Final = frozenset(
+    {"", "G3", "G5", "A-NARROW", "B-SCALE", "B-SIZE", "B-TUNE", "B-ZERO", "C-TAGABAC", "C-TEXT"}
+)
 """Their reasons say less than the change itself."""
 _REWORDINGS: Final = {
     "another AWS account gets access, receives data or supplies code": "an untrusted AWS account was added",

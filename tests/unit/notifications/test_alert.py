@@ -284,7 +284,7 @@ def test_many_children_are_summarized_and_a_new_one_is_named(
     payload = json.loads(changes.document.to_json())
     assert (payload["updates"], payload["findings"][0]["path"]) == ({"new": 1}, "Records.r100")
     assert payload["notes"] == ["Also open: 100 medium."]
-    assert format_email(payload).splitlines()[2] == "  Records.r100: added 100"
+    assert format_email(payload).splitlines()[2] == "  Records.r100: (not set) -> 100"
 
 
 def test_huge_error_message_fits(failure_report: Factory) -> None:

@@ -101,7 +101,7 @@ def set_author(**fields: Any) -> FindingStatus:
         ({"expected": "1"}, "Delay: 1 -> 9"),
         ({"expected": "9"}, 'Delay: "9" -> 9'),
         ({"update": "raised"}, "Delay: 1 -> 9 (now more severe)"),
-        ({"expected": ABSENT}, "Delay: added 9"),
+        ({"expected": ABSENT}, "Delay: (not set) -> 9"),
         ({"live": ABSENT}, "Delay: removed 1"),
         ({"expected": ABSENT, "live": ABSENT}, "Delay"),
         ({"expected": "a", "live": "b"}, 'Delay: "a" -> "b"'),

@@ -111,7 +111,8 @@ def _format_summary(lines: Sequence[AlertDigestLine]) -> str:
         return f"{describe_drift([line.path for line in lines])}: {summary}"
     if len(lines) > 1:
         return summarize_edit([line.summary for line in lines])
-    if first.section == "authors" and not first.is_open:  # It can be the author of an undo.
+    names_property = format_property(first.path) in summary
+    if first.section == "authors" and not (first.is_open or names_property):  # It can be about an undo.
         return f"{describe_drift([first.path])}: {summary}"
     return summary
 
