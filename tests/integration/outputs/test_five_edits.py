@@ -127,6 +127,7 @@ class Shop:
         self.run("status --all")
         self.read_page("report-page", f"pages/{ACCOUNT}/")
         self.read_page("digest-page", "pages/digests/")
+        self.read_page("status-page", "pages/status.html")
 
     def _intercept(self, operation: str, request: dict[str, Any]) -> Any:
         if operation == "LookupEvents":
@@ -148,7 +149,8 @@ class Shop:
             name = "approval"
         elif "[digest]" in request["Subject"]:
             name = "digest"
-        self.outputs[name].append(f"Subject: {request['Subject']}\n\n{message['default']}")
+        text = message.get("email", message["default"])
+        self.outputs[name].append(f"Subject: {request['Subject']}\n\n{text}")
 
 
 def wait(minutes: int) -> None:
