@@ -118,7 +118,7 @@ def describe_missing_values(finding: Finding) -> str:
 
 @fall_back_to(describe_missing_values)
 def format_difference(finding: Finding) -> str:
-    """Format both values as truncated JSON, or "" without any. Long lists show only what differs."""
+    """Format both values for integrations, as truncated JSON. Long lists show only what differs."""
     if not (sides := get_sides(finding, ("from", "to"))):
         return ""
     # With an empty path, the summary is the line `: OLD -> NEW`, or `:` and then a line for each element.

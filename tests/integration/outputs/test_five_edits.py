@@ -201,7 +201,7 @@ def revert_as_offered(shop: Shop) -> str:
     gate.decide(plan)
     gate.execute(plan)
     gate.verify(plan)
-    gate.notify(plan)
+    gate.notify(plan, at=datetime.now(UTC))
     assert (
         shop.ec2.describe_security_groups(GroupIds=[shop.group])["SecurityGroups"][0]["IpPermissions"] == []
     )

@@ -9,7 +9,6 @@ from typing import Final
 
 from driftwarden.cli.commands.explain.details import ResourceDetails
 from driftwarden.compare.rules.explain import Verdict
-from driftwarden.compare.severity.revert_concerns import is_plain_weakening
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.lines import Style, StyledLine
@@ -35,7 +34,6 @@ from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
 _MAX_RULES: Final = 25
-_MAX_REVERTED: Final = 20
 _LOOKUP_LIMITS: Final = (
     "Events take minutes to appear, and data events and events older than 90 days are not available."
 )
@@ -108,7 +106,7 @@ def _format_first_steps(
     details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding], omitted: int
 ) -> Iterator[StyledLine]:
     """Yield the main commands for the first finding. `omitted` counts the findings that are not shown."""
-    steps = _iter_next_steps(details, commands, findings[:1], _select_reverted(details, findings))
+    steps = _iter_next_steps(details, commands, findings[:1], _select_reverted(details, commands, findings))
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps if not step.is_secondary))
     if len(findings) > 1:
         yield StyledLine("  A command acts only on the ids that it names. For another finding, use its id.")
@@ -119,13 +117,16 @@ def _format_first_steps(
         yield StyledLine(f"  --verbose adds {more}.", "dim")
 
 
-def _select_reverted(details: ResourceDetails, findings: Sequence[Finding]) -> list[str]:
-    """Return the ids of the first edit that one revert may cover. An id lifts the guard for containment."""
+def _select_reverted(
+    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
+) -> list[str]:
+    """Return the ids of the first edit that one revert may cover."""
     shown, _ = summarize_children(findings)
     if not shown:
         return []
-    ids = {item.id for item in details.list_entries(shown)[0].findings[:_MAX_REVERTED]}
-    return [item.id for item in shown if item.id in ids and item.revertible and is_plain_weakening(item)]
+    ids = {item.id for item in details.list_entries(shown)[0].findings}
+    same_edit = [item for item in shown if item.id in ids]
+    return [item.id for item in commands.select_reverted(same_edit)]
 
 
 def _format_all_steps(
