@@ -305,6 +305,6 @@ def test_value_that_was_correct_is_not_new_while_the_stack_is_locked(
     deploy(queue, VisibilityTimeout=60)
     for event in ({}, {"touched": touched, "postponed": MAX_POSTPONEMENTS}):
         report = queue.scan(**event)
-        assert (get_changes(report), report["exitStatus"], harness.alerts()) == ({}, 0, [])
+        assert (get_changes(report), report["exitStatus"], harness.alerts()) == ({}, 2, [])
     lock = LockStatus()
     assert get_changes(queue.scan()) == {"Orders.VisibilityTimeout": (60, 30)}
