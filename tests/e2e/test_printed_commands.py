@@ -144,7 +144,8 @@ def test_revert_is_requested_rejected_approved_and_repeated(gate: GateDriver) ->
     gate.deployment.scan("Ledger")
     alert = receive_alert(gate, "Ledger", "drift")
 
-    timeout, tag = re.findall(r"\(([0-9a-f-]{37})\)", alert)
+    (timeout,) = re.findall(r"revert request (\S+)", alert)
+    (tag,) = re.findall(r"\nId: (\S+)", alert)
     explanation = run(gate, alert, "explain", "--verbose")
     (label,) = re.findall(r"VisibilityTimeout.*state machine with", explanation)
     assert timeout in str(find_input(explanation, label))
