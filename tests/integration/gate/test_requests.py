@@ -96,7 +96,7 @@ class TestFindings:
             ({"findings": [get_id("Orders", stack="Other")]}, "no stack that allows reverts"),
             ({"findings": [get_id("Orders"), get_id("Orders", stack="Other")]}, "different stacks"),
             ({"findings": []}, "findings: List should have at least"),
-            ({"findings": ["Orders"]}, "findings.0"),
+            ({"findings": ["Orders"]}, "entry 1 of findings"),
             ({"findings": None}, "findings"),
             ({"findings": [get_id("Orders")], "removals": True}, "removals: Extra"),
             ({"findings": [get_id("Orders")], "reason": "x"}, "reason"),

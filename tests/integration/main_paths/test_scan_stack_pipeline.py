@@ -65,7 +65,7 @@ def test_drift_produces_alert(
             "source": "template",
             "severity": ANY,
             "status": ANY,
-            "predatesScans": True,
+            "isAuthorLate": True,
             "update": "new",
             "expected": 30,
             "live": 120,

@@ -163,7 +163,10 @@ def test_alert_lists_scope_and_other_open_findings(
         "drift",
         "new",
         ["Bucket"],
-        ["Also open: 1 high."],
+        [
+            "If the author is a tool's role, its repeats of such an edit go to the daily digest. "
+            "Also open: 1 high."
+        ],
     )
 
 

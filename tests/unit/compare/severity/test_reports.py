@@ -139,10 +139,13 @@ reason = "orders are processed twice"
     @pytest.mark.parametrize(
         ("text", "message"),
         [
-            ('[[severity]]\ntype = "x"\nreason = "r"\nlevel = "bad"', "level: .*'critical', 'high'"),
+            (
+                '[[severity]]\ntype = "x"\nreason = "r"\nlevel = "bad"',
+                "level in entry 1 of severity: .*'critical', 'high'",
+            ),
             ('[[severity]]\nlevel = "low"\nreason = "why"', "path or rule is required"),
             ('[[severity]]\ntype = "x"\nlevel = "low"', "reason in entry 1 of severity: must be set"),
-            ('[[severity]]\ntype = "x"\nlevle = "low"', "levle: no such setting"),
+            ('[[severity]]\ntype = "x"\nlevle = "low"', "levle in entry 1 of severity: no such setting"),
             ("severity = 3", r"its own \[\[severity\]\]"),
         ],
     )

@@ -283,7 +283,7 @@ def test_rule_without_effect_gets_a_warning_with_its_line(rules: str, message: s
     ],
 )
 def test_impossible_condition_is_an_error(more: str) -> None:
-    with pytest.raises(ConfigurationError, match=r"file:[15]: ignore\.0"):
+    with pytest.raises(ConfigurationError, match=r"file:[15]: .*entry 1 of ignore"):
         parse_rules(ignore("Tags", more))
 
 
