@@ -147,6 +147,7 @@ def test_event_alerts_the_edit_of_a_discovered_stack(fleet: EventFleet) -> None:
     fleet.send_requested_alerts()
     (alert,) = fleet.harness.alerts()
     assert "VisibilityTimeout" in alert["Message"]
+    assert fleet.is_scanned(), "one more scan looks for the author"
     assert not fleet.is_scanned()
     fleet.queue = fleet.deploy(MEMBER, "Later")
     assert fleet.is_scanned()
@@ -168,6 +169,7 @@ def test_write_that_names_nothing_is_alerted_by_the_next_run_without_events(flee
     assert fleet.is_scanned()
     (alert,) = fleet.harness.alerts()
     assert "VisibilityTimeout" in alert["Message"]
+    assert fleet.is_scanned(), "one more scan looks for the author"
     assert not fleet.is_scanned(), "the overlap repeats the event, which marks nothing new"
     assert SECRET not in "".join(map(fleet.harness.body, fleet.harness.stored())) + fleet.harness.log()
 
@@ -268,7 +270,9 @@ def test_marked_resource_is_read_again_until_an_outage_ends(fleet: EventFleet) -
     fleet.denied, fleet.error_code = {"GetQueueAttributes"}, "ServiceUnavailable"
     assert [fleet.is_scanned(0.9), fleet.is_scanned(0.5), fleet.is_scanned(0.5)] == [True] * 3
     fleet.denied = set()
-    assert [fleet.is_scanned(0.5), fleet.is_scanned(0.5)] == [True, False]
+    assert fleet.is_scanned(0.5)
+    assert fleet.is_scanned(0.5), "one more scan looks for the author"
+    assert not fleet.is_scanned(0.5)
     assert any("VisibilityTimeout" in alert["Message"] for alert in fleet.harness.alerts())
 
 
@@ -321,11 +325,11 @@ def test_marked_scan_during_a_deployment_is_repeated(fleet: EventFleet) -> None:
     assert [fleet.is_scanned(), fleet.is_scanned()] == [True, False]
 
 
-@pytest.mark.parametrize("problem", ["AccessDenied", "pages of writes", "in time"])
+@pytest.mark.parametrize("problem", ["was denied", "pages of writes", "in time"])
 def test_region_is_scanned_fully_while_its_history_is_unreadable(
     fleet: EventFleet, problem: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    fleet.denied = {"LookupEvents"} if problem == "AccessDenied" else set()
+    fleet.denied = {"LookupEvents"} if problem == "was denied" else set()
     fleet.is_endless = problem == "pages of writes"
     with monkeypatch.context() as patch:
         if problem == "in time":
@@ -350,8 +354,10 @@ def test_events_without_news_wait_for_the_next_run(fleet: EventFleet) -> None:
         return "skipped" in fleet.scan_from_queue()
 
     fleet.edit()
+    fleet.denied = {"LookupEvents"}  # A scan that waits for an author is never quiet.
     assert not any(is_skipped() for _ in range(1 + MAX_QUIET_SCANS))
     assert is_skipped()
+    fleet.denied = set()
     fleet.log_write()
     assert fleet.is_scanned()
     assert not is_skipped()
