@@ -271,7 +271,7 @@ def test_marked_resource_is_read_again_until_an_outage_ends(fleet: EventFleet) -
     assert [fleet.is_scanned(0.9), fleet.is_scanned(0.5), fleet.is_scanned(0.5)] == [True] * 3
     fleet.denied = set()
     assert fleet.is_scanned(0.5)
-    assert fleet.is_scanned(0.5), "one more scan looks for the author"
+    assert fleet.is_scanned(), "one more scan looks for the author"
     assert not fleet.is_scanned(0.5)
     assert any("VisibilityTimeout" in alert["Message"] for alert in fleet.harness.alerts())
 

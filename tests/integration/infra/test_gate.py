@@ -558,7 +558,10 @@ class TestConfiguration:
         ("text", "message"),
         [
             ('extra_write_actions = ["iam:PassRole"]', "not used without revert = true"),
-            ('revert = true\nextra_write_actions = ["iam:*"]', "extra_write_actions.0: invalid value"),
+            (
+                'revert = true\nextra_write_actions = ["iam:*"]',
+                "extra_write_actions in entry 1 of stacks: invalid value",
+            ),
             ('revert = true\nrole_arn = "arn:aws:iam::444455556666:role/r"', "needs revert_role_arn"),
             (
                 'revert = true\nrevert_role_arn = "arn:aws:iam::444455556666:role/w"',

@@ -66,7 +66,7 @@ def _replace_queue(stack: WatchedStack) -> None:
     ("name", "end", "state", "text"),
     [
         ("Queue", lambda s: (s.live.update(Queue=30), s.deploy()), "resolved", "expected value again"),
-        ("Queue", lambda s: s.revert("Queue", 30), "reverted", "a revert restored"),
+        ("Queue", lambda s: s.revert("Queue", 30), "reverted", "A revert restored"),
         ("Queue", lambda s: s.accept("Queue"), "accepted", f"Accepted by {CALLER}"),
         ("Queue", lambda s: s.deploy(Queue=5), "declared", "template changed"),
         ("Queue", _remove_queue, "removed", "left the stack"),

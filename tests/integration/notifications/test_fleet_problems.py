@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import DriftwardenError, PublishError
-from tests.support.memory.memory_aws import build_client_error
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.shops import (
     PUBLIC,
@@ -22,6 +22,7 @@ from tests.support.memory.shops import (
 )
 from tests.support.memory.tool_estate import build_queue
 from tests.support.notifications.digests import run_digest
+from tests.support.scan.cloudtrail_records import build_record, build_role_session
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -246,13 +247,22 @@ class TestDeletedStacks:
 
 class TestTags:
     def tag(self, fleet: Shops, *stacks: str, value: str = "41", key: str = "Cost") -> list[Alert]:
+        """Let a tool's role set a tag, or remove it if the value is empty, and run the fleet."""
+        fleet.wait(0.5)
         fleet.edit(*stacks, tags={key: value} if value else {})
+        for stack in stacks:
+            url = build_queue(f"{stack}-orders")[1]
+            record = build_record("sqs", "UntagQueue", {"queueUrl": url, "tagKeys": [key]})
+            if value:
+                record = build_record("sqs", "TagQueue", {"queueUrl": url, "tags": {key: value}})
+            fleet.log_write(record | {"userIdentity": build_role_session("Tagger", ACCOUNT)})
         fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60  # A daily run skips no stack.
-        return fleet.run(is_scheduled=True)
+        return fleet.run(0.5, is_scheduled=True)
 
     def test_spread_and_its_end_wait_for_the_digest(self, fleet: Shops) -> None:
         assert summarize(self.tag(fleet, "Shop0")) == [("drift", "low", 1)]
         assert self.tag(fleet, "Shop1", "Shop2") + self.tag(fleet, "Shop1", value="") == []
+        assert fleet.run(is_scheduled=True) == [], "this run confirms who removed the tag"
         (digest,) = run_digest(fleet.account)
         assert (digest["stackCount"], digest["updates"]) == (2, {"set": 2, "undone": 1})
 
@@ -260,7 +270,7 @@ class TestTags:
         self.tag(fleet, "Shop0")
         assert len(self.tag(fleet, "Shop1", key="Team")) == 1
 
-    def test_each_later_value_of_an_unknown_author_is_in_the_digest(self, fleet: Shops) -> None:
+    def test_each_later_value_of_a_tool_is_in_the_digest(self, fleet: Shops) -> None:
         counts = [len(self.tag(fleet, "Shop0", value=f"hour {hour}", key="LastBackup")) for hour in range(12)]
         (digest,) = run_digest(fleet.account)
         assert (counts, digest["updates"]) == ([1] + [0] * 11, {"set": 11})
@@ -280,7 +290,7 @@ class TestTags:
     def test_author_stays_known_when_its_only_stack_is_deleted(self, fleet: Shops) -> None:
         counts = []
         for name in ("Preview1", "Preview2"):
-            fleet.account.deploy(name, Queue=build_queue(name))
+            fleet.account.deploy(name, Queue=build_queue(f"{name}-orders"))
             alerts = self.tag(fleet, name)
             del fleet.account.api.stacks[name]
             counts.append(len(alerts + fleet.run()))
