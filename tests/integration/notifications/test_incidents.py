@@ -201,7 +201,7 @@ def test_new_rule_ends_an_incident_before_the_daily_scan(fleet: Shops) -> None:
     assert fleet.account.pager.counts == (1, 0)
 
 
-def test_long_page_keeps_its_count_and_its_account(fleet: Shops) -> None:
+def test_long_page_keeps_its_news_and_its_account(fleet: Shops) -> None:
     name = "Payments" * 6
     queues = {f"{name}{number}": build_queue(f"jobs-{number}") for number in range(6)}
     fleet.account.deploy(name, **queues)
@@ -211,7 +211,7 @@ def test_long_page_keeps_its_count_and_its_account(fleet: Shops) -> None:
     fleet.run()
     (page,) = fleet.account.pager.incidents.values()
     assert f"Stack {name}, us-east-1, account 123456789012" in page["AlarmDescription"]
-    assert fleet.account.pager.requests[0]["Subject"].endswith(", 5 more")
+    assert "the resource policy allows public" in fleet.account.pager.requests[0]["Subject"]
 
 
 class TestSeveralStacks:
