@@ -102,4 +102,4 @@ def test_explain_offers_one_revert_for_an_edit_that_opened_access(account: Accou
 def test_large_change_of_an_omitted_value_names_the_default(edited: Account) -> None:
     edited.sqs.set_queue_attributes(QueueUrl=edited.url, Attributes={"MaximumMessageSize": "1024"})
     text = edited.run("drift", "Shop").out
-    assert "The default is 1048576." in text, text
+    assert "the default is 1048576." in text, text

@@ -20,7 +20,7 @@ def test_finding_returns_when_its_acceptance_expires(
     for _ in range(2):
         stack.scan()
         (finding,) = ScanReport.parse(stack.objects[stack.get_key(LATEST)]).findings
-        assert "until 2999-01-31 (incident 42)" in format_suppressed(finding)
+        assert 'until 2999-01-31: "incident 42"' in format_suppressed(finding)
         stack.deploy()
     assert f"{finding.severity.level}: " in printed
     (key,) = (key for key in stack.objects if "acceptances/" in key)

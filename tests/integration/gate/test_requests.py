@@ -98,9 +98,9 @@ class TestFindings:
             ({"findings": []}, "findings: List should have at least"),
             ({"findings": ["Orders"]}, "entry 1 of findings"),
             ({"findings": None}, "findings"),
-            ({"findings": [get_id("Orders")], "removals": True}, "removals: Extra"),
+            ({"findings": [get_id("Orders")], "removals": True}, "removals: no such field"),
             ({"findings": [get_id("Orders")], "reason": "x"}, "reason"),
-            ({"finding": [get_id("Orders")]}, "finding: Extra"),
+            ({"finding": [get_id("Orders")]}, "finding: no such field"),
             ({"removals": "no"}, "removals"),
         ],
     )

@@ -161,7 +161,7 @@ def test_failed_download_does_not_reveal_the_link(shop: ShopStack, live: Any) ->
     assert "tasks.example" not in report
 
 
-def test_failed_download_is_incomplete_and_ends_no_finding(
+def test_failed_download_is_an_outage_and_ends_no_finding(
     harness: ScannerHarness, shop: ShopStack, live: Any
 ) -> None:
     declare(shop, ZipFile="b")
@@ -171,7 +171,7 @@ def test_failed_download_is_incomplete_and_ends_no_finding(
     live.reachable = False
     assert [*get_changes(shop.scan())] == REPLACED
     (alert,) = (json.loads(envelope["Message"]) for envelope in harness.alerts())
-    assert (alert["kind"], alert["closed"], alert["exitStatus"]) == ("incomplete", [], 1)
+    assert (alert["kind"], alert["closed"], alert["exitStatus"]) == ("account", [], 2)
 
 
 def test_code_is_a_gap_only_in_the_files_that_the_comparison_skips(shop: ShopStack, live: Any) -> None:

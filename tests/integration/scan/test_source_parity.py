@@ -19,13 +19,14 @@ from tests.support.recordings.readbacks import CORPUS, change, load_cases, needs
 from tests.support.scan.captures import SOURCES, WatchedResource
 
 MIN_FOUND_FOR_CDKD = {
-    "changed top": 296,
-    "changed nested": 232,
+    "changed top": 295,
+    "changed nested": 226,
     "changed in a list": 39,
-    "set top": 185,
-    "set nested": 96,
+    "set top": 182,
+    "set nested": 91,
     "set in a list": 42,
 }
+"""A new default can lower these: setting it is no edit, and a case that the first scan finds is skipped."""
 
 
 def scan_quietly(case: Mapping[str, Any], live: Any) -> dict[str, WatchedResource]:
