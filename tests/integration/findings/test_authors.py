@@ -508,7 +508,7 @@ class TestIgnoreCommand:
         return command
 
     def test_command_writes_one_rule(self, shop: Shop, command: list[str]) -> None:
-        assert run(*command, "--yes").out.count("role Release (confirmed)") == 1
+        assert run(*command, "--yes").out.count("Role Release is the confirmed author.") == 1
         (rule,) = parse_rules(shop.account.objects["ignore.toml"].decode())
         assert (rule.stack, rule.logical_id, rule.path) == ("Web", "Service", ("TaskDefinition",))
         assert "already has" in run(*command, "--yes").out

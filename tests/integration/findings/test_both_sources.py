@@ -22,7 +22,7 @@ def test_finding_returns_when_its_acceptance_expires(
         (finding,) = ScanReport.parse(stack.objects[stack.get_key(LATEST)]).findings
         assert 'until 2999-01-31: "incident 42"' in format_suppressed(finding)
         stack.deploy()
-    assert f"{finding.severity.level}: " in printed
+    assert f"{finding.severity.level.upper()}  " in printed
     (key,) = (key for key in stack.objects if "acceptances/" in key)
     stack.objects[key] = stack.objects[key].replace(b"2999", b"2001")
     stack.wait(48)

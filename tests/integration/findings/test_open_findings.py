@@ -293,6 +293,7 @@ def test_edit_that_an_event_found_keeps_its_expected_value_across_a_deploy(stack
 
 
 def test_capture_follows_its_resource_to_another_logical_id(stack: WatchedStack) -> None:
+    stack.denies_lookups = True  # An empty event history would show that the deploy made the change.
     stack.logical_ids["Function"] = "Imported"
     stack.deploy()
     assert alert_edit(stack, "Handler").logical_id == "Imported"
@@ -349,7 +350,7 @@ def test_declaration_by_another_stack_keeps_the_severity_and_names_the_stack(sta
     stack.deploy_neighbour(2, "UPDATE_COMPLETE", "UPDATE_COMPLETE")
     (alert,) = stack.scan()
     assert (alert["kind"], alert["severity"], list_ends([alert])) == ("ended", "critical", ["declared"])
-    assert "stack Team (us-east-1) declares" in stack.messages[0]["email"]
+    assert "Stack Team (us-east-1) declares" in stack.messages[0]["email"]
     assert not stack.scan()
 
 

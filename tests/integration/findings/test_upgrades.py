@@ -113,7 +113,9 @@ def test_newer_object_blocks_removals(
         # Without the control bucket's acceptances, the whole revert is refused.
         assert (result.status, result.out, "Nothing was reverted" in result.err) == (1, "", True)
     else:
-        assert re.search(r"could not revert .*(could not be loaded|newer version).*\n.*tcp:22", result.output)
+        assert re.search(
+            r"could not revert .*(could not be loaded|newer version)(.*\n){2}.*tcp:22", result.output
+        )
     assert "was written by a newer version" in result.output
 
 

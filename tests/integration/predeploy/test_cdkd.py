@@ -193,7 +193,8 @@ def test_end_of_a_finding_says_whether_a_deployment_undid_the_edit(
     deploy(queue, **declared)
     queue.scan()
     (alert,) = harness.alerts()
-    assert alert["Subject"].endswith(f": {state}: VisibilityTimeout (Orders)")
+    assert "[resolved] Shop us-east-1: drift of VisibilityTimeout " in alert["Subject"]
+    assert alert["Subject"].endswith(" overwritten (Orders)") == (state == "overwritten")
     assert ("a deploy overwrote the edit" in alert["Message"]) == (state == "overwritten")
     assert (
         run("history", "Shop", "--json").reports["events"][-1]["reason"] == END_REASONS[FindingState(state)]

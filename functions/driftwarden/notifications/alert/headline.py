@@ -123,7 +123,7 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
         word = _get_word(outline, first)
         if finding.path not in ("", UNMANAGED_PATH):
             text = describe_drift([finding.path])
-            if get_kind(outline) not in ("ended", "resolved") or word == "undone":
+            if get_kind(outline) not in ("ended", "resolved") or word in ("undone", "overwritten"):
                 text += f" {word}"
             return Headline(text, _format_name(finding), _count_others(word, counts))
         if counts.total() == 1 and finding.names_resource:
