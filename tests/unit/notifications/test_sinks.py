@@ -60,7 +60,10 @@ def test_suppressed_finding_is_not_sent_as_resolved(scan: SinkHarness) -> None:
     scan(make_drifted())
     scan(make_clean(changes=(as_ignored(make_drifted().changes[0], "tuned by hand"),)))
     (finding,) = scan.get_hub_findings()
-    assert (finding["RecordState"], "Ignored (tuned by hand)" in finding["Description"]) == ("ARCHIVED", True)
+    assert (finding["RecordState"], 'Ignored: "tuned by hand"' in finding["Description"]) == (
+        "ARCHIVED",
+        True,
+    )
     assert _receive_events(scan) == [("Finding New", "Queue"), ("Finding Accepted", "Queue")]
 
 

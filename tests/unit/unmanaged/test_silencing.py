@@ -122,7 +122,7 @@ class TestUncheckedStack:
             (alert,) = fleet.run_hours(1)
 
             assert (alert["severity"], f"Role-{name}" in alert["subject"]) == ("critical", True)
-            assert DOUBT in get_text(alert)
+            assert DOUBT.capitalize() in get_text(alert)
 
     @pytest.mark.parametrize(("caller", "is_shown"), [(CLOUDFORMATION, False), (MALLORY, True)])
     def test_values_are_masked_if_cloudformation_created_the_resource(
@@ -158,7 +158,7 @@ class TestUncheckedStack:
 
         (alert,) = fleet.run_hours(1)
 
-        assert "the resource was found in stack Jobs" in get_text(alert)
+        assert "The resource was found in stack Jobs" in get_text(alert)
         assert fleet.levels == {}
 
     def test_note_ends_without_an_alert_when_no_stack_has_the_resource(self, fleet: CreationFleet) -> None:

@@ -99,6 +99,7 @@ class Shop:
         monkeypatch.setenv("CONTROL_BUCKET", "control")
         monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
         self._account = MemoryAccount(monkeypatch)
+        self._account.denies_lookups = True  # Otherwise event history, and not the evidence, would decide.
         self._value = value
         self._account.deploy("Shop", It=(value.resource_type, "it", value.before))
         self._deploy(value.before)
