@@ -79,7 +79,8 @@ def test_unchanged_drift_alerts_only_once(
     ]
     alerts = _receive_alerts(destinations)
     assert [delivery.alerted for delivery in deliveries] == [True, False, False, False, False]
-    assert [delivery.repeat for delivery in deliveries] == [False, True, True, True, True]
+    # The second scan still has news to record: CloudTrail shows no author.
+    assert [delivery.repeat for delivery in deliveries] == [False, False, True, True, True]
     assert [(alert["repeat"], alert["change"]) for alert in alerts] == [(False, "new")]
     assert alerts[0]["findings"][0]["status"]["since"] == "2025-01-31T08:16:30Z"
 

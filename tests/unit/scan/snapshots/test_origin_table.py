@@ -278,5 +278,5 @@ def test_explain_prints_the_reason_after_later_scans_and_deploys(
     shop.change()
     shop.scan()
     output = shop.explain()
-    assert reason in output
+    assert reason in output, output
     assert "quince9" not in output + shop.read_stored_text()
