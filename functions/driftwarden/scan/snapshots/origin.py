@@ -153,13 +153,24 @@ class OriginFinder:
         is_reported: bool = False,
     ) -> Origin:
         """Return the origin of one value. If it has several `differences`, the most severe one counts."""
+        origin = self.predict(result, differences, evidence, is_reported=is_reported)
+        if evidence is not DeployEvidence.NONE:
+            self.origins |= {result.mask_path(item): origin for item in differences}
+        return origin
+
+    def predict(
+        self,
+        result: ResourceScanResult,
+        differences: Sequence[Difference],
+        evidence: DeployEvidence,
+        *,
+        is_reported: bool,
+    ) -> Origin:
+        """Return what `find` would, for evidence that is not confirmed. The decision is not kept."""
 
         def is_critical() -> bool:
             if evidence is DeployEvidence.FIRST_READ:
                 return any(self._rater.is_critical_at_first_read(result, item) for item in differences)
             return any(self._rater.is_critical(result, item) for item in differences)
 
-        origin = find_origin(ChangedValue(is_reported=is_reported, is_critical=is_critical), evidence)
-        if evidence is not DeployEvidence.NONE:
-            self.origins |= {result.mask_path(item): origin for item in differences}
-        return origin
+        return find_origin(ChangedValue(is_reported=is_reported, is_critical=is_critical), evidence)

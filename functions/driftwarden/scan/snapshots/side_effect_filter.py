@@ -91,7 +91,7 @@ class SideEffectFilter:
                 continue
             # Ask as if CloudTrail showed no other writer. It is searched only if that would be enough.
             is_reported = not is_known and overlaps(item.path, open_paths)
-            origin = origins.find(result, [item], DeployEvidence.NO_OTHER_WRITER, is_reported=is_reported)
+            origin = origins.predict(result, [item], DeployEvidence.NO_OTHER_WRITER, is_reported=is_reported)
             if origin.is_deploy and is_known:
                 known.append(item)
             elif origin.is_deploy:
@@ -105,6 +105,8 @@ class SideEffectFilter:
 
         effect_paths = [change.path for change in effects.changes]
         found = [item for item in storable if item.path in effect_paths]
+        for item in found:
+            origins.find(result, [item], DeployEvidence.NO_OTHER_WRITER)
         recheck_at = shift_timestamp(effects.seen_at, EVENT_HISTORY_LAG)
         if self.now >= recheck_at:
             remaining = tuple(item for item in result.differences if item not in found)

@@ -278,5 +278,6 @@ def test_explain_prints_the_reason_after_later_scans_and_deploys(
     shop.change()
     shop.scan()
     output = shop.explain()
-    assert reason in output, output
+    assert reason in output
+    assert "CloudTrail shows" not in output, "the lookup was denied"
     assert "quince9" not in output + shop.read_stored_text()
