@@ -235,14 +235,24 @@ def test_short_secret_is_masked_where_it_is_a_whole_value(shop: Shop, secret: st
     assert [name for name, text in outputs.items() if secret in text] == []
 
 
+@pytest.fixture
+def no_secret_yet(shop: Shop) -> None:
+    """Remove the stack's secret. Beside one, a changed value may be masked whether or not a deploy set it."""
+    shop.cloudformation.stacks.clear()
+    shop.stack = shop.deploy(MODE="a")
+    shop.edit("Worker", MODE=NEW)
+    assert NEW in shop.harness.run_cli("drift", STACK, *SOURCE), "only a deploy makes this value a secret"
+    shop.edit("Worker", MODE="a")
+
+
 def deploy_at_next_read(shop: Shop, status: str) -> None:
     """Let a deploy give MODE a NoEcho value after the template is loaded, and before Worker is read."""
 
     def deploy(request: Mapping[str, Any]) -> None:
         if request["Identifier"] == "Worker":
             del shop.harness.faults["GetResource"]
-            shop.deploy(UPSTREAM=HIDDEN, MODE=HIDDEN).set_status(status)
-            shop.edit("Worker", UPSTREAM=OLD, MODE=NEW)
+            shop.deploy(MODE=HIDDEN).set_status(status)
+            shop.edit("Worker", MODE=NEW)
 
     shop.harness.faults["GetResource"] = deploy
 
@@ -265,6 +275,7 @@ SCANNING_COMMANDS = [
 
 @pytest.mark.parametrize("status", ["UPDATE_IN_PROGRESS", "UPDATE_COMPLETE"])
 @pytest.mark.parametrize("caller", ["scanner", *GATE_STEP_BEFORE, *SCANNING_COMMANDS])
+@pytest.mark.usefixtures("no_secret_yet")
 def test_no_caller_shows_the_secret_of_a_deploy_during_its_scan(
     shop: Shop,
     assert_no_leaks: Check,
@@ -277,7 +288,7 @@ def test_no_caller_shows_the_secret_of_a_deploy_during_its_scan(
     template = json.dumps(shop.stack.template)
     Path("deployed.json").write_text(template)
     Path("new.json").write_text(template.replace('"a"', '"c"'))
-    shop.edit("Worker", UPSTREAM=OLD, MODE="b")
+    shop.edit("Worker", MODE="b")
     stack = StackId.from_ref(StackRef(STACK, REGION, SourceKind.CLOUDFORMATION), ACCOUNT)
     finding_id = compute_finding_id(stack, "Worker", "Environment.Variables.MODE")
 
@@ -302,6 +313,7 @@ def test_no_caller_shows_the_secret_of_a_deploy_during_its_scan(
         assert "is being deployed" in str(outputs)
 
 
+@pytest.mark.usefixtures("no_secret_yet")
 def test_secret_of_a_deploy_that_repairs_a_failed_stack(shop: Shop, assert_no_leaks: Check) -> None:
     shop.stack.set_status("UPDATE_FAILED")
     shop.edit("Other", MODE="b")
@@ -309,12 +321,13 @@ def test_secret_of_a_deploy_that_repairs_a_failed_stack(shop: Shop, assert_no_le
     assert_no_leaks(shop.report())
 
 
+@pytest.mark.usefixtures("no_secret_yet")
 def test_texts_are_masked_if_every_attempt_meets_a_deploy(shop: Shop, assert_no_leaks: Check) -> None:
-    shop.edit("Worker", UPSTREAM=OLD, MODE=NEW)
+    shop.edit("Worker", MODE=NEW)
 
     def deploy(request: Mapping[str, Any]) -> None:
         if request["Identifier"] == "Worker":
-            shop.deploy(UPSTREAM=HIDDEN, MODE="a")
+            shop.deploy(MODE="a")
 
     shop.harness.faults["GetResource"] = deploy
     output = shop.harness.run_cli("drift", STACK, *SOURCE)
@@ -322,8 +335,9 @@ def test_texts_are_masked_if_every_attempt_meets_a_deploy(shop: Shop, assert_no_
     assert_no_leaks({"drift": output})
 
 
+@pytest.mark.usefixtures("no_secret_yet")
 def test_stack_that_is_deleted_during_its_scan_is_not_compared(shop: Shop, assert_no_leaks: Check) -> None:
-    shop.edit("Worker", UPSTREAM=OLD, MODE=NEW)
+    shop.edit("Worker", MODE=NEW)
     shop.harness.faults["GetResource"] = lambda _: shop.cloudformation.stacks.clear()
     output = shop.harness.run_cli("drift", STACK, *SOURCE, "--json")
     assert "(state record)" in output
