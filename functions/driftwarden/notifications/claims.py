@@ -53,6 +53,4 @@ def claim_record(stored: StoredRecord[R], now: str, *, takes_over: bool = False)
 def _has_active_claim(sent: SentRecord, now: str) -> bool:
     if not sent.claimed_at:
         return False
-    # A concurrent sender may have written a slightly later time.
-    earlier, later = sorted((sent.claimed_at, now))
-    return not has_elapsed(earlier, later, CLAIM_TIMEOUT)
+    return not has_elapsed(sent.claimed_at, now, CLAIM_TIMEOUT)

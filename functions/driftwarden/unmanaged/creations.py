@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final
 
-from driftwarden.core.formatting.timestamps import Window, has_elapsed, shift_timestamp
+from driftwarden.core.formatting.timestamps import Window, shift_timestamp
 from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, parse_write_event
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name, is_invoked_by
 from driftwarden.scan.cloudtrail.event_history import Record
@@ -132,7 +132,7 @@ def join_windows(windows: Iterable[Window]) -> list[Window]:
     """Return fewer windows that cover the given ones, oldest first."""
     joined: list[Window] = []
     for start, end in sorted(windows):
-        if joined and not has_elapsed(joined[-1][1], start, _MIN_PAUSE):
+        if joined and start < shift_timestamp(joined[-1][1], _MIN_PAUSE):
             joined[-1] = (joined[-1][0], max(joined[-1][1], end))
         else:
             joined.append((start, end))

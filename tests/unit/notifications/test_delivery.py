@@ -46,6 +46,7 @@ CLAIMED: Final = SentRecord(claimed_at=ago(minutes=1))
         pytest.param("", False, True, id="free"),
         pytest.param(ago(minutes=1), False, False, id="claimed"),
         pytest.param(ago(minutes=-1), False, False, id="claimed by a later clock"),
+        pytest.param(ago(minutes=-16), False, True, id="corrupt time in the future"),
         pytest.param(ago(minutes=5), False, True, id="expired"),
         pytest.param(ago(minutes=1), True, True, id="taken over"),
     ],

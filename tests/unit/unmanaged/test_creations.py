@@ -69,3 +69,8 @@ def test_close_windows_are_joined() -> None:
 def test_logical_id_identifies_one_resource(first: str, second: str, is_same: bool) -> None:
     ids = {build_logical_id(*f"AWS::{resource}".split()) for resource in (first, second)}
     assert (len(ids) == 1) is is_same
+
+
+def test_overlapping_windows_are_joined() -> None:
+    one, two, three, four = (f"2026-03-01T0{hour}:00:00Z" for hour in (1, 2, 3, 4))
+    assert join_windows([(one, three), (two, four)]) == [(one, four)]

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
+from typing import Final
 
 from driftwarden.core.formatting.sanitize import escape_controls
 
 Window = tuple[str, str]
 """The time from one timestamp up to, but not including, another."""
+_MAX_LEAD: Final = timedelta(minutes=15)
+"""A concurrent function can store a time that is later than ours, by up to Lambda's longest timeout."""
 
 
 def format_timestamp(value: datetime) -> str:
@@ -83,7 +86,9 @@ def format_age(since: str, now: str) -> str:
 
 
 def has_elapsed(since: str, now: str, interval: timedelta) -> bool:
-    """Return whether `interval` has passed. A `since` in the future is corrupt and counts as passed.
+    """Return whether `interval` has passed.
+
+    A `since` more than 15 minutes in the future is corrupt, and counts as passed.
 
     Args:
         since: Start time, such as `2025-01-31T08:15:00Z`.
@@ -91,4 +96,4 @@ def has_elapsed(since: str, now: str, interval: timedelta) -> bool:
         interval: Minimum duration, inclusive.
     """
     elapsed = parse_timestamp(now) - parse_timestamp(since)
-    return elapsed >= interval or elapsed < timedelta(0)
+    return elapsed >= interval or elapsed < -_MAX_LEAD

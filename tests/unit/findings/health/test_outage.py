@@ -36,11 +36,8 @@ def failed(fault: str) -> Scan:
 def apply(record: AccountRecord, scans: list[Scan]) -> AccountRecord:
     for hour, scan in enumerate(scans):
         fields: Scan = {"account": "111122223333", "region": "us-east-1", "stack": "Shop", "resources": []}
-        document = ScanReport.model_construct(
-            finished_at=shift_timestamp(START, timedelta(hours=hour)),
-            scanner=ScannerInfo(interval_minutes=75),
-            **(fields | scan),
-        )
+        fields["finished_at"] = shift_timestamp(START, timedelta(hours=hour))
+        document = ScanReport.model_construct(scanner=ScannerInfo(interval_minutes=75), **(fields | scan))
         record = OutageTracker(document, failed_scans=0, role_arn=None, owner="").track(record)
         record = AccountRecord.parse(record.to_json_bytes())
     return record
@@ -97,3 +94,9 @@ def test_outage_of_an_earlier_release_ends() -> None:
     }
     (ended,) = apply(AccountRecord.parse(json.dumps(stored).encode()), [{}]).problems
     assert (ended.ended_at, ended.message) == (START, "It affected listed stacks.")
+
+
+def test_scan_that_ended_just_before_the_first_one_joins_without_an_alert() -> None:
+    """Concurrent scanners write the record in any order."""
+    (problem,) = apply(AccountRecord(), [ONE | {"finished_at": "2026-03-01T01:00:01Z"}, ONE | BLOG]).problems
+    assert problem.revision == 1
