@@ -246,19 +246,17 @@ class ChangeReader:
         previous = self._revisions.find_edit(edit.revision - 1)
         # The digest takes such an undo without its author, so no later scan would reset the others.
         is_unattributed_undo = edit.is_undo and edit.is_pending and not can_wait
-        reason = ""
-        rule = ""
-        if value := self._revisions.find_value(edit):
-            reason = value.reason
-            rule = value.rule
+        value = edit
+        if previous and not edit.live_hash:  # An end is rated as the value that it ends.
+            value = previous
         return FindingChange(
             revision=edit.revision,
             action=_get_action(edit),
             level=edit.level,
             seen_at=edit.seen_at,
             summary=sys.intern(self._summarize(edit)),
-            reason=sys.intern(reason),
-            rule=sys.intern(rule),
+            reason=sys.intern(value.reason),
+            rule=sys.intern(value.rule),
             certainty=_get_certainty(edit),
             identities=_list_identities(edit),
             tools=_list_tools(edit),

@@ -127,6 +127,8 @@ class _AuthorTracker:
             revision=revisions.number,
             live_hash=finding.live_hash,
             level=finding.level,
+            rule=finding.assessment.rule,
+            reason=finding.assessment.reason,
             seen_at=seen_at,
             author=author,
             rule_roles=roles,
@@ -226,6 +228,7 @@ class _AuthorTracker:
     def _describe_live_value(self, finding: TrackedFinding, edit: Edit) -> Edit:
         """Return the edit of an open finding's value with what this scan knows. Rules can have changed."""
         edit = replace(edit, live_hash=finding.live_hash, author=finding.attribution.author)
+        edit = replace(edit, rule=finding.assessment.rule, reason=finding.assessment.reason)
         if reported := self._reported.get(finding.key):
             edit = replace(
                 edit,

@@ -185,6 +185,7 @@ class Edit:
         live_hash: See `TrackedFinding`. Empty for an end.
         end: The `FindingState` of an end other than an undo, such as `overwritten`. It has no author.
         level: The finding's severity. An override cannot lower it here.
+        rule: The severity rule of a value, with its `reason`. Both are empty for an end.
         summary: The redacted sentence about a value that is gone, until that is sent or queued.
         author: None if it was not looked up.
         trusted_roles: The roles for which an ignore rule would hide the value.
@@ -198,6 +199,8 @@ class Edit:
     live_hash: str = ""
     end: str = ""
     level: SeverityLevel
+    rule: str = ""
+    reason: str = ""
     seen_at: Timestamp
     summary: str = ""
     author: Annotated[Author, Record()] | None = None

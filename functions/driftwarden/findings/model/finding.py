@@ -148,13 +148,6 @@ class Revisions:
         """Return the edit of a revision, unless it is too old."""
         return next((edit for edit in self.edits if edit.revision == revision), None)
 
-    def find_value(self, edit: Edit) -> ConfirmedValue | None:
-        """Return the value that an edit set or ended, unless it is no longer kept."""
-        revision = edit.revision
-        if not edit.live_hash:
-            revision -= 1
-        return next((value for value in self.values if value.revision == revision), None)
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TrackedFinding:
