@@ -200,11 +200,23 @@ class BatchScan:
             mask_possible_secrets(stack.results, {MIN_SECRET_LENGTH}, self._resolver.redactor)
 
     def _find_deployed(self, stacks: Sequence[_ComparedStack]) -> list[tuple[_ComparedStack, StackState]]:
-        """Return the stacks whose state has changed, each with its new state."""
+        """Return the stacks to compare again, each with its new state.
+
+        Of a cdkd deploy that is still running, only the new secrets are registered.
+        """
         if self._source is None:
             return []
         states = map_concurrently(partial(_reload_if_deployed, self._source), stacks)
-        return [(stack, state) for stack, state in zip(stacks, states, strict=True) if state]
+        deployed = []
+        for stack, state in zip(stacks, states, strict=True):
+            if state is None:
+                continue
+            if self._source.kind is SourceKind.CDKD and stack.lock.is_deploy:
+                # cdkd writes its state after each resource, so another comparison would be stale too.
+                self._create_resolver(self._resolver.redactor).register_stack_secrets(state)
+            else:
+                deployed.append((stack, state))
+        return deployed
 
     def _evaluate(self) -> list[StackScanDetails]:
         """Collect the remaining secrets of all stacks, and only then create the findings."""
@@ -289,14 +301,12 @@ def rescan_resource(
 
 
 def _reload_if_deployed(source: StackSource, stack: _ComparedStack) -> StackState | None:
-    """Set the stack's `lock` or `error`, and return its new state if it must be compared again."""
+    """Set the stack's `lock` or `error`, and return its new state if that has changed."""
     state = stack.scanner.state
     try:
         # Check the lock first: a deploy writes its state before it releases the lock.
         stack.lock = source.get_lock_status(state.ref)
-        # cdkd writes its state after each resource, so until it ends, every new state would be stale too.
-        is_being_written = source.kind is SourceKind.CDKD and stack.lock.is_deploy
-        if not is_being_written and source.is_stale(state):
+        if source.is_stale(state):
             return source.load(state.ref)
     except StateError as error:
         stack.error = error

@@ -20,7 +20,15 @@ from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack, use_physical_ids
 from tests.support.gate.step_functions import ACCOUNT
 from tests.support.leaks.canaries import make_canary
-from tests.support.leaks.harness import REGION, REPORTS_BUCKET, STACK, LeakHarness, build_client_error
+from tests.support.leaks.harness import (
+    REGION,
+    REPORTS_BUCKET,
+    STACK,
+    STATE_BUCKET,
+    STATE_KEY,
+    LeakHarness,
+    build_client_error,
+)
 from tests.support.leaks.pattern_canaries import FUNCTION
 
 Check = Callable[[Mapping[str, str]], None]
@@ -342,3 +350,30 @@ def test_stack_that_is_deleted_during_its_scan_is_not_compared(shop: Shop, asser
     output = shop.harness.run_cli("drift", STACK, *SOURCE, "--json")
     assert "(state record)" in output
     assert_no_leaks({"drift": output})
+
+
+@pytest.mark.parametrize("caller", ["scanner", "drift Shop", "explain Shop Worker --verbose"])
+def test_secret_of_a_cdkd_deploy_that_still_holds_its_lock(
+    harness: LeakHarness, assert_no_leaks: Check, caller: str
+) -> None:
+    harness.add("Worker", FUNCTION, environment(MODE="a"), environment(MODE=NEW))
+    harness.save()
+    assert NEW in harness.run_cli("drift", STACK), "only a deploy makes this value a secret"
+
+    def deploy(_: Mapping[str, Any]) -> None:
+        del harness.faults["GetResource"]
+        lock = {"owner": "ci", "timestamp": 0, "expiresAt": 4 * 10**12, "operation": "deploy"}
+        key = STATE_KEY.replace("state.json", "lock.json")
+        harness.s3.put_object(Bucket=STATE_BUCKET, Key=key, Body=json.dumps(lock).encode())
+        harness.secrets["mode"] = NEW
+        harness.resources["Worker"]["properties"] = environment(MODE="{{resolve:secretsmanager:mode}}")
+        harness.save()
+
+    harness.faults["GetResource"] = deploy
+    if caller == "scanner":
+        outputs = harness.run_scanner()
+    else:
+        outputs = {caller: harness.run_cli(*caller.split())}
+
+    assert "locked for deploy" in str(outputs)
+    assert_no_leaks(outputs)
