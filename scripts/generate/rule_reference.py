@@ -101,6 +101,7 @@ _CODED_RULES: Final = {
         "All policies",
         "A Deny or a session policy is removed or narrowed. Medium if a deleted policy only allowed access",
     ),
+    "A-DENYALL": (_IDENTITY, "The policy `AWSDenyAll` is attached"),
     "A-ESC": (_IDENTITY, "A known escalation path is new. Critical if it applies to all resources"),
     "A-LEAK": (_IDENTITY, "An `AWSCompromisedKeyQuarantine` policy is attached"),
     "A-LOCKOUT": (_RESOURCE, "An unconditional Deny of all actions for all principals is added"),

@@ -19,6 +19,7 @@ _QUARANTINE_POLICY: Final = re.compile(r":aws:policy/AWSCompromisedKeyQuarantine
 _LEAKED_KEY: Final = build_severity(
     LEAKED_KEY_RULE, SeverityLevel.HIGH, "an access key has leaked: this is AWS's quarantine policy"
 )
+_DENY_ALL: Final = build_severity("A-DENYALL", SeverityLevel.HIGH, "all actions are denied")
 _POWER_USER: Final = build_severity("A-POWER", SeverityLevel.HIGH, "power user access is granted")
 _MANAGED_POLICY_RULES: Final = {
     "AdministratorAccess": ADMIN,
@@ -43,6 +44,8 @@ def classify_managed_policies(resource_type: str, change: Difference) -> list[Se
         name = arn.rsplit("/", 1)[-1]
         if _QUARANTINE_POLICY.search(arn):
             severities.append(_LEAKED_KEY)
+        elif arn.endswith(":aws:policy/AWSDenyAll"):
+            severities.append(_DENY_ALL)
         elif any(_includes_policy(wider, arn) for wider in detached):
             severities.append(NARROWER)
         elif name in _MANAGED_POLICY_RULES:

@@ -42,6 +42,7 @@ _WIDER_ACL: Final = build_severity(
     "P-NACL", SeverityLevel.HIGH, "the network ACL may allow more traffic", "EC2.21 CIS-5.2"
 )
 _METADATA: Final = build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")
+_NO_NEW_TRAFFIC: Final = replace(_METADATA, reason="allows no traffic that the template does not")
 _NARROWER: Final = build_severity(
     "P-SG-WIDE", SeverityLevel.LOW, "stricter than the template: may block clients"
 )
@@ -189,6 +190,8 @@ def _classify_not_widened(
 ) -> list[Severity]:
     if _find_added(new_rules, old_rules):
         return [_NARROWER]
+    if set(old_rules) != set(new_rules):
+        return [_NO_NEW_TRAFFIC]
     return [_METADATA]
 
 

@@ -159,6 +159,16 @@ class TestIdentityPolicy:
         assert classify("IAM::Policy", [deny], [deny, allow("iam:PutRolePolicy")])[0] != "A-ESC"
 
     @pytest.mark.parametrize(
+        ("owner", "reason"),
+        [("aws", "all actions are denied"), ("111122223333", "additional permissions are granted")],
+    )
+    def test_only_the_deny_all_policy_of_aws_is_known_to_grant_nothing(self, owner: str, reason: str) -> None:
+        arn = f"arn:aws:iam::{owner}:policy/AWSDenyAll"
+        change = Difference(path=("ManagedPolicyArns",), expected=[], live=[arn])
+        result = classify_change(change, "AWS::IAM::Role")
+        assert (result.reason, result.level.value) == (reason, "high")
+
+    @pytest.mark.parametrize(
         ("arn", "rule", "level"),
         [
             ("arn:aws:iam::aws:policy/AdministratorAccess", "A-ADMIN", "critical"),

@@ -270,6 +270,13 @@ class TestSecurityGroups:
         assert get_rule_and_level("EC2::SecurityGroup", path, narrow, wide) == ("P-SG-WIDE", "high")
         assert get_rule_and_level("EC2::SecurityGroup", path, wide, narrow) == ("P-SG-WIDE", "low")
 
+    def test_rule_within_a_declared_one_is_not_called_metadata(self) -> None:
+        declared = {**PUBLIC_TCP, "FromPort": 22, "ToPort": 22}
+        added = declared | {"CidrIp": "203.0.113.7/32"}
+        result = classify("EC2::SecurityGroup", ("SecurityGroupIngress",), [declared], [declared, added])
+        assert result.reason == "allows no traffic that the template does not"
+        assert result.level is SeverityLevel.LOW
+
     def test_description_change_is_low(self) -> None:
         recorded, live = ([{**PUBLIC_TCP, "FromPort": 22, "ToPort": 22, "Description": d}] for d in "ab")
         result = get_rule_and_level("EC2::SecurityGroup", ("SecurityGroupIngress",), recorded, live)
