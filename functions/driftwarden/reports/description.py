@@ -32,6 +32,7 @@ from driftwarden.core.formatting.truncate import find_excerpt_start, format_json
 from driftwarden.core.grouping import group_by
 from driftwarden.core.list_diff import diff_lists
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.roles import IDENTITY_CENTER_PREFIX
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.reports.sentence import (
     find_further_reason,
@@ -51,6 +52,7 @@ _TEXT_LENGTH: Final = 300
 _STATEMENTS_LENGTH: Final = 450
 """A second statement is left out beyond this, so that a page still has room for the author."""
 _MAX_NAMES: Final = 4
+_PERMISSION_SET_ROLE: Final = re.compile(rf"{IDENTITY_CENTER_PREFIX}(\S+)_[0-9a-f]{{16}}")
 _AUTHOR_PREFIXES: Final = {"exact": "by", "operation": "probably by", "resource only": "possibly by"}
 _KINDS: Final = {
     Kind.UNDECLARED: "not in the template",
@@ -337,11 +339,12 @@ def describe_reason(severity: Severity, title: str = "") -> str:
 def describe_author(names: Sequence[str], certainty: Certainty) -> str:
     """Return `by bob`, `probably by bob (role Admin)`, `possibly by ann or bob`, or `author unknown`.
 
-    No name is cut, because that could leave a session name without its role.
+    A role of IAM Identity Center is named by its permission set. No name is cut, because that could leave a
+    session name without its role.
     """
     if not names:
         return "author unknown"
-    shown = list(names[:_MAX_NAMES])
+    shown = [_PERMISSION_SET_ROLE.sub(r"\1", name) for name in names[:_MAX_NAMES]]
     if len(names) > _MAX_NAMES:
         shown.append(f"{len(names) - _MAX_NAMES:,} more")
     return escape_controls(f"{_AUTHOR_PREFIXES[certainty]} {' or '.join(shown)}")

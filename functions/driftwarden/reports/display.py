@@ -121,9 +121,7 @@ def format_difference(finding: Finding) -> str:
     """Format both values for integrations, as truncated JSON. Long lists show only what differs."""
     if not (sides := get_sides(finding, ("from", "to"))):
         return ""
-    # With an empty path, the summary is the line `: OLD -> NEW`, or `:` and then a line for each element.
-    first, *elements = format_change_summary(summarize_change("", sides, max_elements=_MAX_LIST_ELEMENTS))
-    return " ".join(map(str.strip, elements)) or first.strip().removeprefix(": ")
+    return format_change_summary(summarize_change("", sides, max_elements=_MAX_LIST_ELEMENTS))
 
 
 def format_description(stack: StackRef, finding: Finding) -> str:

@@ -50,16 +50,17 @@ def summarize_change(
     return {**entry, "shortened": True, **{name: formatted[name] for name in sides}}
 
 
-def format_change_summary(entry: Mapping[str, Any]) -> Iterator[str]:
-    """Yield indented text lines for a summary from `summarize_change` with the default names."""
-    if not {"removed", "added"} & set(entry):
-        yield f"    {entry['path']}: {_format_side(entry, 'from')} -> {_format_side(entry, 'to')}"
-        return
-    yield f"    {entry['path']}:"
+def format_elements(entry: Mapping[str, Any]) -> Iterator[str]:
+    """Yield `- OLD` and `+ NEW` for each list element that a result of `summarize_change` names."""
     for sign, name in (("-", "removed"), ("+", "added")):
-        yield from (f"      {sign} {element}" for element in entry.get(name, []))
+        yield from (f"{sign} {element}" for element in entry.get(name, []))
         if more := entry.get(f"{name}More"):
-            yield f"      {sign} and {more:,} more"
+            yield f"{sign} and {more:,} more"
+
+
+def format_change_summary(entry: Mapping[str, Any]) -> str:
+    """Format the values of a result of `summarize_change` with the default names, on one line."""
+    return " ".join(format_elements(entry)) or f"{_format_side(entry, 'from')} -> {_format_side(entry, 'to')}"
 
 
 def _summarize_elements(name: str, elements: list[Any], max_elements: int) -> dict[str, Any]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from driftwarden.core.formatting.change_summary import format_elements
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.formatting.truncate import format_json
@@ -75,10 +76,8 @@ def render_write(change: dict[str, Any]) -> Iterator[str]:
         yield f"    {change['path']}: {_format_sides(change)}"
         return
     yield f"    {change['path']}:"
-    for sign, name in (("-", "removed"), ("+", "added")):
-        yield from (f"      {sign} {element}" for element in change.get(name, []))
-        if more := change.get(f"{name}More"):
-            yield f"      {sign} and {more:,} more"
+    for line in format_elements(change):
+        yield f"      {line}"
 
 
 def _format_sides(change: dict[str, Any]) -> str:

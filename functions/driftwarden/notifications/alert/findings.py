@@ -57,7 +57,7 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
         state=finding.state,
         status=_shorten_record(finding.status),
         is_author_late=finding.is_author_late,
-        predates_scans=author is not None and not finding.attribution.edited_after,
+        predates_scans=author is not None and author.predates_scans,
         notes=notes,
         kind=finding.kind,
         construct_path=finding.resource.construct_path,

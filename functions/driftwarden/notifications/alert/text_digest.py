@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple, get_args
 
@@ -11,7 +10,6 @@ from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.formatting.timestamps import format_period, format_time
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
-from driftwarden.core.roles import IDENTITY_CENTER_PREFIX
 from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument, DigestAction, DigestSection
 from driftwarden.reports.description import (
     ResourceName,
@@ -44,7 +42,6 @@ _VERBS: Final = {"set": "changed", "attributed": "changed"}
 _MAX_PROBLEMS: Final = 5
 _MAX_PATH_LENGTH: Final = 100
 _MAX_SUMMARY_LENGTH: Final = 200
-_PERMISSION_SET_ROLE: Final = re.compile(rf"{IDENTITY_CENTER_PREFIX}(\S+)_[0-9a-f]{{16}}")
 
 
 def format_digest(document: AlertDocument) -> list[str]:
@@ -128,8 +125,7 @@ def _format_events(lines: Sequence[AlertDigestLine], period: str) -> str:
     first = lines[0]
     author = ""
     if certainties := [line.certainty for line in lines if line.certainty and line.author]:
-        names = _PERMISSION_SET_ROLE.sub(r"\1", first.author)
-        author = describe_author([names], max(certainties, key=CERTAINTIES.index))
+        author = describe_author([first.author], max(certainties, key=CERTAINTIES.index))
     elif first.author:
         author = describe_author([], "resource only")
     if "open" in first.counts:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import contains_unknown
@@ -307,7 +308,8 @@ def _build_next_snapshot(
 
 def _to_decision(origin: RecordedOrigin) -> PathDecision:
     verdict = Verdict.ADOPTED if origin.is_adopted else Verdict.DIFFERS
-    return PathDecision(origin.path, verdict, f"{origin.reason} The scan of {origin.at} decided that.")
+    reason = f"{origin.reason} The scan of {format_time(origin.at)} decided that."
+    return PathDecision(origin.path, verdict, reason)
 
 
 def _get_deployment(snapshot: ResourceSnapshot | None) -> DeploymentSnapshot | None:
