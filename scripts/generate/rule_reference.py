@@ -127,7 +127,7 @@ _CODED_RULES: Final = {
         "A number becomes 0. Exempt are its default, a stricter value, and identifiers such as a port",
     ),
     "C-TAGABAC": (_ANY, "A tag changes that a policy or backup selection of the stack depends on"),
-    "C-TEXT": (_GROUP, "Only the description of a rule changes"),
+    "C-TEXT": (_GROUP, "Only a description or a redundant rule changes"),
     "D-RETENTION": (_ANY, "No rule applies, and a period is cut to one unit or to a twentieth"),
     "G-ACCESS": (_ANY, "No rule applies, and an entry of an access list is added or replaced"),
     "G-CODE": (_ANY, "No rule applies, and a command, script or image is added or replaced"),
