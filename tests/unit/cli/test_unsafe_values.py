@@ -11,6 +11,7 @@ import pytest
 from tests.support.cli.stacks import CliRunner, put_state
 
 FAIL = ("drift", "Shop", "--undeclared", "drift")
+REMOVE = (*FAIL, "--revert", "--remove-undeclared", "-y")
 
 
 @pytest.fixture
@@ -32,8 +33,21 @@ def test_acceptance_ends_the_finding(run: CliRunner, is_public: Callable[[], boo
 
 
 def test_removal_ends_the_finding(run: CliRunner, is_public: Callable[[], bool]) -> None:
-    output = run(*FAIL, "--revert", "--remove-undeclared", "-y").output
-    assert (run(*FAIL).status, is_public()) == (0, False), output
+    result = run(*REMOVE)
+    assert (result.status, "1 reverted" in result.output) == (0, True), result.output
+    assert (run(*FAIL).status, is_public()) == (0, False)
+
+
+def test_removal_that_aws_ignores_is_not_called_reverted(
+    run: CliRunner, is_public: Callable[[], bool], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("moto.ec2.models.EC2Backend.modify_subnet_attribute", lambda *_, **__: None)
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
+    result = run(*REMOVE)
+    assert is_public()
+    assert "0 reverted, 1 applied but not yet confirmed" in result.output
 
 
 @pytest.mark.usefixtures("is_public")

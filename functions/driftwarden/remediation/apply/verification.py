@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.compare.split import find_differences
+from driftwarden.compare.unsafe import add_unsafe_values
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
@@ -72,7 +73,7 @@ class WriteVerifier:
         """
         remaining = self._list_unapplied_values(after)
         unapplied_paths = _list_paths(remaining)
-        drift_after = self._compare(self.baseline.values, after)
+        drift_after = self._find_drift(after)
         remaining += self._list_unapplied_removals(drift_after, unapplied_paths)
         for item in self._iter_unchanged_values(after, drift_after):
             if not overlaps(item.path, _list_paths(remaining)):
@@ -94,7 +95,7 @@ class WriteVerifier:
 
     def _list_unapplied_values(self, after: Properties) -> list[Difference]:
         sent = {key: value for key, value in self.desired.items() if key in self.sent}
-        differences = self._compare(sent, after)
+        differences = find_differences(self.record, sent, after, self.context)
         return [item for item in differences if item.kind is Kind.MODIFIED and item.path[0] in sent]
 
     def _list_unapplied_removals(self, drift_after: list[Difference], listed: list[Path]) -> list[Difference]:
@@ -103,7 +104,7 @@ class WriteVerifier:
             return []
         # A removal can write a value that also differs from the baseline, such as the one from the snapshot.
         # That difference is intended, so it does not count.
-        intended = self._compare(self.baseline.values, self.desired)
+        intended = self._find_drift(self.desired)
         return [item for item in left if item not in intended]
 
     def _iter_unchanged_values(
@@ -146,8 +147,11 @@ class WriteVerifier:
     def _get_element(self, properties: Properties, path: Path) -> Any:
         return get_element(self.record.resource_type, properties, path)
 
-    def _compare(self, expected: Properties, live: Properties) -> list[Difference]:
-        return find_differences(self.record, expected, live, self.context)
+    def _find_drift(self, live: Properties) -> list[Difference]:
+        """Compare as a scan does, which reports an unsafe value even if the baseline has it."""
+        baseline = self.baseline.values
+        differences = find_differences(self.record, baseline, live, self.context)
+        return add_unsafe_values(differences, self.record, baseline, live, self.context)
 
     def _redact(self, difference: Difference) -> Finding:
         return build_finding(difference, self.baseline, self.record)
