@@ -138,6 +138,8 @@ class Demo:
         result = subprocess.run(  # noqa: S603
             [_CLI, *arguments],
             env=self._emulator.environment,
+            # In a terminal, `revert approve` would ask a question that the captured output hides.
+            stdin=subprocess.DEVNULL,
             capture_output=True,
             encoding="utf-8",
             check=False,
