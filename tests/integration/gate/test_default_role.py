@@ -20,6 +20,7 @@ from tests.support.gate.admin_roles import ADMIN_ROLES, ORDINARY_ROLES
 from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import ACCOUNT
 from tests.support.notifications.alerts import format_email
+from tests.support.reverts.delays import skip_revert_delays
 
 SECRET = "Blue7-Harbor-Quartz-91"
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/worker"
@@ -124,9 +125,7 @@ def cloud(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     monkeypatch.setenv("WRITER_ROLE_ARN", f"arn:aws:iam::{ACCOUNT}:role/writer")
     monkeypatch.setenv("CONTROL_BUCKET", "control")
     monkeypatch.setenv("HAS_GATE", "true")
-    monkeypatch.setattr(
-        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
-    )
+    skip_revert_delays(monkeypatch)
     gate.harness.s3.create_bucket(Bucket="control")
     original = BaseClient._make_api_call
 

@@ -13,6 +13,7 @@ from driftwarden.cli.main import main
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.gate.actions import approve_and_execute, open_request
 from tests.support.gate.harness import GateHarness
+from tests.support.reverts.delays import skip_revert_delays
 
 ACCOUNT = "123456789012"
 EVERY_WAY = pytest.mark.parametrize(
@@ -112,9 +113,7 @@ class Stack:
 def stack(
     gate: GateHarness, monkeypatch: pytest.MonkeyPatch, capsys: Any, request: pytest.FixtureRequest
 ) -> Stack:
-    monkeypatch.setattr(
-        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
-    )
+    skip_revert_delays(monkeypatch)
     return Stack(gate, monkeypatch, getattr(request, "param", "gate cloudformation"), capsys.readouterr)
 
 

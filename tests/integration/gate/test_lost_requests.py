@@ -16,6 +16,7 @@ from driftwarden.remediation.apply import order
 from driftwarden.scan.read import scheduler
 from tests.support.faults.outcomes import load_documented_outcomes
 from tests.support.gate.harness import GateHarness
+from tests.support.reverts.delays import skip_revert_delays
 
 WRITE_OPERATIONS = frozenset({"DeleteObject", "PutObject", "SendTaskSuccess", "SetQueueAttributes"})
 """For all other operations, a lost request and a lost response are equivalent."""
@@ -77,9 +78,7 @@ class LossyConnection:
 @pytest.fixture
 def connection(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> LossyConnection:
     # Skip retry delays.
-    monkeypatch.setattr(
-        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda stop: lambda seconds: None
-    )
+    skip_revert_delays(monkeypatch)
     # Sequential requests have reproducible numbers.
     monkeypatch.setattr(scheduler, "MAX_ACTIVE_THREADS", 1)
     create_pool = order._open_pool

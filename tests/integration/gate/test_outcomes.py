@@ -18,6 +18,7 @@ from driftwarden.remediation.apply import writer
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.state.keys import StateKeys
 from tests.support.gate.harness import GateHarness, get_id
+from tests.support.reverts.delays import skip_revert_delays
 
 
 def add_public_policy(gate: GateHarness) -> None:
@@ -86,9 +87,7 @@ def test_outcome_names_side_effects(gate: GateHarness, monkeypatch: pytest.Monke
         )
 
     monkeypatch.setattr(writer, "apply_update", write_with_side_effect)
-    monkeypatch.setattr(
-        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
-    )
+    skip_revert_delays(monkeypatch)
     _, outcome = run_revert(gate)
     assert "outside the plan: DelaySeconds" in outcome["results"][0]["reason"]
 
@@ -136,9 +135,7 @@ def test_request_subject_starts_with_the_highest_severity(gate: GateHarness) -> 
 def test_plan_record_gives_the_reason_for_a_partial_revert(
     gate: GateHarness, monkeypatch: pytest.MonkeyPatch, is_write_wrong: bool, reason: str
 ) -> None:
-    monkeypatch.setattr(
-        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
-    )
+    skip_revert_delays(monkeypatch)
     if is_write_wrong:
         monkeypatch.setattr(writer, "apply_update", lambda _: gate.drift("Orders", seconds=7))
     gate.drift("Orders")

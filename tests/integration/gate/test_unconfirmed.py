@@ -15,6 +15,7 @@ from driftwarden.resources.spec.follow_ups import FollowUp
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.gate.actions import approve_and_execute
 from tests.support.gate.harness import GateHarness
+from tests.support.reverts.delays import skip_revert_delays
 
 UNCONFIRMED = {"ending": "appliedNotConfirmed", "Orders": "appliedNotConfirmed"}
 
@@ -29,9 +30,7 @@ def scan(request: pytest.FixtureRequest, gate: GateHarness, monkeypatch: pytest.
         queue = ("AWS::SQS::Queue", gate.queues["Orders"], {"VisibilityTimeout": 30})
         FakeCloudFormation(monkeypatch).deploy("Shop", {"Orders": queue})
     monkeypatch.setattr(writer, "apply_update", lambda update: update.requests.append(None))
-    monkeypatch.setattr(
-        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
-    )
+    skip_revert_delays(monkeypatch)
 
     def run() -> list[dict[str, Any]]:
         gate.harness.alerts()

@@ -13,13 +13,13 @@ from botocore.client import BaseClient
 from botocore.session import get_session
 from moto import mock_aws
 
-import driftwarden.remediation.apply.revert
 from driftwarden.aws.clients import Clients
 from driftwarden.secrets.by_value.encodings import generate_variants
 from runtime import function as runtime
 from tests.support.gate.step_functions import ACCOUNT, MACHINES
 from tests.support.leaks.harness import REGION, REPORTS_BUCKET, LeakHarness, build_api_interceptor
 from tests.support.leaks.pattern_canaries import CANARY_MARKER
+from tests.support.reverts.delays import skip_revert_delays
 
 CACHED_VARIANTS = cache(generate_variants)
 """Cached because every test registers the same secrets."""
@@ -63,9 +63,7 @@ def harness(
     # Simulate a cold start and keep these clients out of other tests.
     monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
     monkeypatch.setattr("driftwarden.secrets.by_value.redact.generate_variants", CACHED_VARIANTS)
-    monkeypatch.setattr(
-        driftwarden.remediation.apply.revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None
-    )
+    skip_revert_delays(monkeypatch)
     monkeypatch.setattr("driftwarden.gate.execution_verifier._RETRY_DELAYS", ())
     with mock_aws():
         harness = LeakHarness(log, capsys, monkeypatch)

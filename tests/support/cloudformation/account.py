@@ -31,6 +31,7 @@ from tests.support.cli.runner import CliResult, invoke_cli, use_fake_credentials
 from tests.support.clients import get_client
 from tests.support.cloudformation.fake import FakeCloudFormation, FakeStack
 from tests.support.handlers.deployed import DeployedHandlers
+from tests.support.reverts.delays import skip_revert_delays
 from tests.support.scan.states import scan_states
 
 REGION = "us-east-1"
@@ -160,9 +161,7 @@ def account(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
             raise ClientError({"Error": {"Code": "UnknownOperation"}}, operation) from missing
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
-    monkeypatch.setattr(
-        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
-    )
+    skip_revert_delays(monkeypatch)
     with mock_aws():
         yield Account(FakeCloudFormation(monkeypatch), capsys)
 

@@ -16,8 +16,8 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
-from driftwarden.remediation.apply import revert
 from driftwarden.scan.read import scheduler
+from tests.support.reverts.delays import skip_revert_delays
 
 _TIMEOUT_SECONDS: Final = 60.0
 
@@ -159,7 +159,7 @@ def enable_stepping() -> Iterator[None]:
         patch.setattr(BaseClient, "_make_api_call", intercept)
         patch.setattr(threading.Thread, "start", start_owned)
         patch.setattr(scheduler, "MAX_ACTIVE_THREADS", 1)
-        patch.setattr(revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None)
+        skip_revert_delays(patch)
         patch.setattr(cached_property, "__get__", _get_without_lock)
         patch.setattr(Clients, "account_id", "123456789012")
         try:

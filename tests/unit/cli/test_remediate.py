@@ -25,6 +25,7 @@ from tests.support.cli.stacks import (
     create_queue,
     put_state,
 )
+from tests.support.reverts.delays import skip_revert_delays
 
 pytestmark = pytest.mark.slow
 
@@ -447,9 +448,7 @@ def test_slow_revert_exits_zero_and_a_later_scan_reports_on_it(
     monkeypatch.setattr(
         "driftwarden.remediation.apply.writer.apply_update", lambda update: update.requests.append(None)
     )
-    monkeypatch.setattr(
-        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
-    )
+    skip_revert_delays(monkeypatch)
     monkeypatch.setattr("driftwarden.remediation.apply.revert._PROPAGATION_TIME", timedelta())
     result = run("drift", "Shop", "--revert", "--only", "Queue:VisibilityTimeout", "--yes")
     assert (result.status, "Still drifted" in result.out) == (0, False)

@@ -9,6 +9,7 @@ import boto3
 import pytest
 
 from tests.support.cli.stacks import CliRunner, put_state
+from tests.support.reverts.delays import skip_revert_delays
 
 FAIL = ("drift", "Shop", "--undeclared", "drift")
 REMOVE = (*FAIL, "--revert", "--remove-undeclared", "-y")
@@ -42,9 +43,7 @@ def test_removal_that_aws_ignores_is_not_called_reverted(
     run: CliRunner, is_public: Callable[[], bool], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("moto.ec2.models.EC2Backend.modify_subnet_attribute", lambda *_, **__: None)
-    monkeypatch.setattr(
-        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
-    )
+    skip_revert_delays(monkeypatch)
     result = run(*REMOVE)
     assert is_public()
     assert "0 reverted, 1 applied but not yet confirmed" in result.output
