@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError, ConnectTimeoutError
+from botocore.exceptions import ConnectTimeoutError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DeploymentNotFound, DeploymentUnavailable
@@ -18,6 +18,7 @@ from driftwarden.fleet.deployment.region_search import CACHE_ENV_VAR
 from tests.support.cli.deployment_lookup import OUTPUTS, Requests, deny
 from tests.support.cloudformation.account import CUSTOM, REGION, Account
 from tests.support.cloudformation.fake import FakeCloudFormation
+from tests.support.memory.memory_aws import build_client_error
 
 OTHER, THIRD = "eu-west-1", "ap-south-1"
 SHOP = ("drift", "Shop", "--stack-region", REGION)
@@ -175,7 +176,7 @@ def test_revert_refuses_if_the_known_deployment_is_unreadable(
 
 
 def test_revert_refuses_if_a_region_throttles_the_search(installed: Account, requests: Requests) -> None:
-    throttled = ClientError({"Error": {"Code": "Throttling", "Message": "Rate exceeded"}}, "DescribeStacks")
+    throttled = build_client_error("Throttling", "DescribeStacks", message="Rate exceeded")
     requests.fail = lambda _, region, params: (
         (region, params.get("StackName")) == (REGION, "Driftwarden") and throttled
     )

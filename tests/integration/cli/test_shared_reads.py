@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import SourceKind, StackRef
@@ -18,6 +17,7 @@ from driftwarden.state.ownership.storage import IndexStorage
 from tests.support.cli.stacks import ACCOUNT, REGION, CliRunner, put_state
 from tests.support.clients import get_client
 from tests.support.handlers.shop_stack import NOT_EMULATED, zip_code
+from tests.support.memory.memory_aws import build_client_error
 
 POLICY_TYPE = "AWS::IAM::Policy"
 DRIFT = ("drift", "Shop", "--undeclared", "drift")
@@ -38,7 +38,7 @@ def requests(aws: None, monkeypatch: pytest.MonkeyPatch) -> Requests:
     def record(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
         recorded.append((operation, parameters))
         if operation in NOT_EMULATED:
-            raise ClientError({"Error": {"Code": "ResourceNotFoundException"}}, operation)
+            raise build_client_error("ResourceNotFoundException", operation)
         return send(client, operation, parameters)
 
     monkeypatch.setattr(BaseClient, "_make_api_call", record)

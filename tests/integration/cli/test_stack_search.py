@@ -10,7 +10,6 @@ from unittest.mock import Mock
 
 import boto3
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, StateBucketError, StateError
@@ -23,6 +22,7 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.cli.runner import CliResult
 from tests.support.cloudformation.account import QUEUE, REGION, SHOP, Account
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack
+from tests.support.memory.memory_aws import build_client_error
 
 BUCKET = "cdkd-state-123456789012"
 
@@ -302,7 +302,7 @@ class TestExplainStoredFinding:
         self, account: Account, finding: str, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         error = StateError("Allow the caller cloudformation:DescribeStacks.")
-        error.__cause__ = ClientError({"Error": {"Code": "AccessDenied"}}, "DescribeStacks")
+        error.__cause__ = build_client_error("AccessDenied", "DescribeStacks")
         monkeypatch.setattr("driftwarden.cli.commands.explain.run._scan", Mock(side_effect=error))
         result = account.run("explain", finding, "--reports-bucket", "reports")
         assert result.err.endswith("not live values. Your credentials cannot read them.\n")

@@ -10,7 +10,6 @@ from unittest.mock import Mock
 import boto3
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from coordinate_fleet.clients import create_discovery_clients
 from driftwarden.aws.clients import Clients
@@ -29,6 +28,7 @@ from tests.support.handlers.fleet import (
     list_messages,
 )
 from tests.support.handlers.scanner import build_state_key
+from tests.support.memory.memory_aws import build_client_error
 
 __all__ = ["fleet"]
 
@@ -318,7 +318,7 @@ class TestAlerts:
                 parameters.get("RoleArn") == build_role_arn(ACCOUNTS[1])
                 and "-scan-" in parameters["RoleSessionName"]
             ):
-                raise ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, operation)
+                raise build_client_error("AccessDenied", operation, message="no")
             return real(client, operation, parameters)
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)

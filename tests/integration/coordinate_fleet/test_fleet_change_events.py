@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 import process_change_events.routing
 import scan_stack.pipeline
@@ -23,6 +22,7 @@ from tests.support import clock
 from tests.support.handlers.change_events import ChangeEventHarness, make_write_event
 from tests.support.handlers.fleet import ACCOUNTS, OWN_READER_ARN, SECRET, FleetHarness, build_role_arn
 from tests.support.handlers.scanner import ScannerHarness, build_state_key
+from tests.support.memory.memory_aws import build_client_error
 
 MEMBER = ACCOUNTS[0]
 
@@ -53,7 +53,7 @@ class EventFleet(FleetHarness):
 
         def call(client: Any, operation: str, request: Any) -> Any:
             if operation in self.denied:
-                raise ClientError({"Error": {"Code": self.error_code}}, operation)
+                raise build_client_error(self.error_code, operation)
             return (
                 self._look_up(client.meta.region_name, request)
                 if operation == "LookupEvents"

@@ -8,13 +8,12 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from tests.support.cli.runner import invoke_cli_without_capsys
-from tests.support.memory.memory_aws import MANAGED, build_policy
+from tests.support.memory.memory_aws import MANAGED, build_client_error, build_policy
 from tests.support.memory.watched_stack import (
     HIDDEN,
     HISTORY,
@@ -563,7 +562,7 @@ def test_denied_or_deleted_secret_is_no_incomplete_scan_while_a_hash_watches_its
 ) -> None:
     def read(operation: str, *arguments: Any) -> Any:
         if operation == "GetSecretValue":
-            raise ClientError({"Error": {"Code": error}}, operation)
+            raise build_client_error(error, operation)
         return original(operation, *arguments)
 
     original, reference = stack._read, "{{resolve:secretsmanager:key}}"

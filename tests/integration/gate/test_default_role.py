@@ -19,6 +19,7 @@ from tests.support.gate.actions import get_last_email, open_request
 from tests.support.gate.admin_roles import ADMIN_ROLES, ORDINARY_ROLES
 from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import ACCOUNT
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.notifications.alerts import format_email
 from tests.support.reverts.delays import skip_revert_delays
 
@@ -140,7 +141,7 @@ def cloud(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> Cloud:
         try:
             return dict(STUBS[operation]) if operation in STUBS else original(client, operation, params)
         except NotImplementedError as missing:
-            raise ClientError({"Error": {"Code": "UnknownOperation"}}, operation) from missing
+            raise build_client_error("UnknownOperation", operation) from missing
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
     return Cloud(gate, FakeCloudFormation(monkeypatch))

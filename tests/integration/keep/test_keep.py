@@ -16,7 +16,6 @@ from typing import Any
 
 import pytest
 import yaml
-from botocore.exceptions import ClientError
 
 from driftwarden.core.model import ABSENT, DeletedResource, LiveResource
 from driftwarden.core.property_paths import replace_value
@@ -29,6 +28,7 @@ from tests.support.cli.runner import CliResult
 from tests.support.cli.terminal import invoke_on_terminal
 from tests.support.cloudformation.account import Account
 from tests.support.cloudformation.fake import NESTED, FakeStack
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.tables import table
 
 FILE = Path("template.yaml")
@@ -426,7 +426,7 @@ def test_unread_resource_does_not_look_as_if_it_had_no_edit(
 ) -> None:
     def read(context: Any) -> Any:
         if context.record.logical_id == "Mail":
-            raise ClientError({"Error": {"Code": "AccessDenied"}}, "GetQueueAttributes")
+            raise build_client_error("AccessDenied", "GetQueueAttributes")
         return LiveResource(shop.live["Jobs"])
 
     shop.deploy(queue("DelaySeconds: 5"), queue("DelaySeconds: 5", name="Mail"))

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR, Clients, get_default_clients
 from driftwarden.core.errors import ConfigurationError
@@ -15,6 +14,7 @@ from driftwarden.core.model import SourceKind
 from runtime.scan_event import ScanEvent
 from scan_stack.session import create_scan_clients
 from tests.support.handlers.scanner import ScannerHarness
+from tests.support.memory.memory_aws import build_client_error
 
 ROLE = "arn:aws:iam::444455556666:role/driftwarden-reader"
 EVENT = ScanEvent.model_validate({"stack": "Shop", "region": "us-east-1", "roleArn": ROLE})
@@ -38,7 +38,7 @@ def _record_assume_role(
         if operation == "AssumeRole":
             requested.append(parameters)
             if code := get_error_code(parameters):
-                raise ClientError({"Error": {"Code": code, "Message": "no"}}, operation)
+                raise build_client_error(code, operation, message="no")
         return real(client, operation, parameters)
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)

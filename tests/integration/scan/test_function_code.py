@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError, EndpointConnectionError
+from botocore.exceptions import EndpointConnectionError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.scan.read.access import ReadAccess
@@ -20,6 +20,7 @@ from driftwarden.scan.read.code import AssetHashes
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import ShopStack, drift, get_changes, run, shop
+from tests.support.memory.memory_aws import build_client_error
 
 __all__ = ["shop"]
 
@@ -188,7 +189,7 @@ def test_code_is_a_gap_only_in_the_files_that_the_comparison_skips(shop: ShopSta
 
 def fail_download(monkeypatch: pytest.MonkeyPatch, code: str = "AccessDenied") -> None:
     def fail(*_: Any) -> None:
-        raise ClientError({"Error": {"Code": code}}, "GetObject")
+        raise build_client_error(code, "GetObject")
 
     monkeypatch.setattr("driftwarden.scan.read.code._hash_asset", fail)
 
@@ -240,7 +241,7 @@ def test_expired_asset_does_not_alert_although_s3_denies_the_read(
 ) -> None:
     def deny(*_: Any) -> None:
         message = "User: scanner is not authorized to perform: s3:ListBucket on resource: assets"
-        raise ClientError({"Error": {"Code": "AccessDenied", "Message": message}}, "GetObject")
+        raise build_client_error("AccessDenied", "GetObject", message=message)
 
     release(harness, shop, "a")
     monkeypatch.setattr("driftwarden.scan.read.code._hash_asset", deny)

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import DriftwardenError
 from tests.support.handlers.member_account import ACCOUNT, ROLE, STACKS, MemberAccount, account
+from tests.support.memory.memory_aws import build_client_error
 
 __all__ = ["account"]
 
@@ -49,7 +49,7 @@ def test_failed_alert_is_retried_by_next_scan(
 
         def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
             if operation == "Publish":
-                raise ClientError({"Error": {"Code": "AccessDenied", "Message": "not today"}}, operation)
+                raise build_client_error("AccessDenied", operation, message="not today")
             return original(client, operation, parameters)
 
         patched.setattr(BaseClient, "_make_api_call", call)

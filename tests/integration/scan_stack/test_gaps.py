@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.core.exit_codes import compute_exit_code, is_incomplete
 from driftwarden.core.model import Outcome
 from driftwarden.reports.builder import summarize
 from tests.support.cloudformation.account import CUSTOM, QUEUE, UNKNOWN_VALUE, Account
+from tests.support.memory.memory_aws import build_client_error
 
 PASSWORD = "planted-Zq8vK2mX7rT4wB9n"
 REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"
@@ -33,7 +33,7 @@ class Requests:
             self.sent.append(operation)
             for suffix, code in self.errors.items():
                 if operation.endswith(suffix):
-                    raise ClientError({"Error": {"Code": code, "Message": "injected"}}, operation)
+                    raise build_client_error(code, operation, message="injected")
             return original(client, operation, params)
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)

@@ -11,12 +11,12 @@ from urllib.error import HTTPError, URLError
 
 import boto3
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import StateNotFound
 from driftwarden.notifications.sinks import sns
 from tests.support.handlers.scan_results import CLEAN, DRIFTED
 from tests.support.handlers.scanner import HEARTBEAT_URL, ScannerHarness
+from tests.support.memory.memory_aws import build_client_error
 
 Factory = Callable[..., None]
 METRIC = "AlertsWithoutSubscriber"
@@ -60,7 +60,7 @@ def test_the_alert_is_published_but_stays_due_if_the_subscribers_cannot_be_liste
     harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stub_scan(DRIFTED)
-    error = ClientError({"Error": {"Code": "InternalError"}}, "ListSubscriptionsByTopic")
+    error = build_client_error("InternalError", "ListSubscriptionsByTopic")
     with monkeypatch.context() as patch:
         patch.setattr(sns, "iter_subscriptions", Mock(side_effect=error))
         response = harness.invoke(event)
@@ -73,7 +73,7 @@ def test_a_denied_listing_of_subscribers_does_not_repeat_the_alert(
     harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stub_scan(DRIFTED)
-    denial = ClientError({"Error": {"Code": "AuthorizationError"}}, "ListSubscriptionsByTopic")
+    denial = build_client_error("AuthorizationError", "ListSubscriptionsByTopic")
     monkeypatch.setattr(sns, "iter_subscriptions", Mock(side_effect=denial))
     assert [harness.invoke(event)["alerted"] for _ in range(2)] == [True, False]
 

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.aws.data_actions import is_data_action
 from tests.support.cloudformation.account import Account, get_states
+from tests.support.memory.memory_aws import build_client_error
 
 Scanner = Callable[..., list[Any]]
 SECRET = "planted-Blue7-Harbor"
@@ -25,9 +25,7 @@ def errors(account: Account, monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
 
     def call(client: Any, operation: str, params: Any) -> Any:
         if operation == "GetResource":
-            raise ClientError(
-                {"Error": {"Code": "AccessDeniedException", "Message": injected[operation]}}, operation
-            )
+            raise build_client_error("AccessDeniedException", operation, message=injected[operation])
         response = original(client, operation, params)
         if operation in injected:
             response["Configuration"]["Environment"] = {"Error": {"ErrorCode": injected[operation]}}

@@ -22,7 +22,8 @@ from tests.support.leaks.canaries import (
     make_canary,
     plant_secrets,
 )
-from tests.support.leaks.harness import STACK, LeakHarness, build_client_error
+from tests.support.leaks.harness import STACK, LeakHarness
+from tests.support.memory.memory_aws import build_client_error
 
 Check = Callable[[Mapping[str, str]], None]
 Pair = tuple[Any, Any]
@@ -125,7 +126,10 @@ def test_no_placement_leaks(
         harness.add(f"R{number}", kind, recorded, perturb(live, rng))
     references = {"A": REF_WHOLE, "B": REF_SECURE, "C": REF_MEMBER}
     harness.add(
-        "Unread", "AWS::SNS::Topic", references, build_client_error("InternalError", f"{unread} and {MEMBER}")
+        "Unread",
+        "AWS::SNS::Topic",
+        references,
+        build_client_error("InternalError", message=f"{unread} and {MEMBER}"),
     )
     harness.save()
     options = rng.choice([("--accept", "--yes"), ("--revert", "--yes"), ("--json", "--undeclared", "drift")])

@@ -28,16 +28,9 @@ from runtime import function as runtime
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack, use_physical_ids
 from tests.support.gate.step_functions import ACCOUNT, RUN
 from tests.support.leaks.canaries import make_canary
-from tests.support.leaks.harness import (
-    REGION,
-    REPORTS_BUCKET,
-    STACK,
-    STATE_BUCKET,
-    STATE_KEY,
-    LeakHarness,
-    build_client_error,
-)
+from tests.support.leaks.harness import REGION, REPORTS_BUCKET, STACK, STATE_BUCKET, STATE_KEY, LeakHarness
 from tests.support.leaks.pattern_canaries import FUNCTION
+from tests.support.memory.memory_aws import build_client_error
 
 Check = Callable[[Mapping[str, str]], None]
 OLD, NEW = make_canary("old"), make_canary("new")
@@ -205,7 +198,7 @@ def test_secret_in_a_policy(shop: Shop, assert_no_leaks: Check, live: dict[str, 
 def test_secret_is_masked_without_the_hashes(shop: Shop, assert_no_leaks: Check, operation: str) -> None:
     def fail(params: Mapping[str, Any]) -> None:
         if params.get("Key", SNAPSHOT) == SNAPSHOT:
-            raise build_client_error("InvalidState", "no")
+            raise build_client_error("InvalidState", message="no")
 
     shop.scan()
     # A key is recognized by its length, which only the snapshot has.
@@ -412,7 +405,7 @@ class OverlappingDeploy:
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
 
     def _reject_write(self, _: Mapping[str, Any]) -> None:
-        raise build_client_error("InvalidRequestException", f"It has {self.harness.live['Worker']}")
+        raise build_client_error("InvalidRequestException", message=f"It has {self.harness.live['Worker']}")
 
     def reset(self) -> None:
         self.shop.cloudformation.stacks[STACK] = deepcopy(self.shop.stack)
@@ -517,7 +510,7 @@ class TestDeployDuringRevert:
 
         def deny_state(request: Mapping[str, Any]) -> None:
             if request["Key"] == STATE_KEY:
-                raise build_client_error("AccessDenied", "injected")
+                raise build_client_error("AccessDenied", message="injected")
 
         def write(_: Mapping[str, Any]) -> None:
             overlap.shop.edit("Worker", MODE=NEW)

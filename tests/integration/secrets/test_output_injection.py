@@ -34,7 +34,8 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.redacted import RedactedPath, mark_redacted
 from driftwarden.secrets import Redactor
-from tests.support.leaks.harness import STACK, LeakHarness, Outputs, build_client_error
+from tests.support.leaks.harness import STACK, LeakHarness, Outputs
+from tests.support.memory.memory_aws import build_client_error
 
 CLICKABLE = "\x1b]8;;https://evil.example\x07here\x1b]8;;\x07"
 HOSTILE = {
@@ -105,7 +106,7 @@ def plant_hostile(harness: LeakHarness, text: str) -> None:
         f"Denied{text}",
         "AWS::Athena::WorkGroup",
         {text: text},
-        build_client_error(f"Code{text}", f"said {text}"),
+        build_client_error(f"Code{text}", message=f"said {text}"),
         physicalId=f"three{text}",
     )
     harness.add(

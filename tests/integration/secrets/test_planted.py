@@ -21,8 +21,9 @@ from tests.support.leaks.canaries import (
     make_canary,
     plant_canaries,
 )
-from tests.support.leaks.harness import REPORTS_BUCKET, STACK, Fault, LeakHarness, build_client_error
+from tests.support.leaks.harness import REPORTS_BUCKET, STACK, Fault, LeakHarness
 from tests.support.leaks.pattern_canaries import CANARY_MARKER
+from tests.support.memory.memory_aws import build_client_error
 
 Check = Callable[[Mapping[str, str]], None]
 
@@ -208,13 +209,13 @@ def build_leaky_fault(code: str = "AccessDenied") -> Callable[[Any], None]:
 
     def fail(params: Any) -> None:
         # A revert's plain read of another parameter cannot echo secrets that were never resolved.
-        raise build_client_error(code, "denied" if params.get("WithDecryption") is False else message)
+        raise build_client_error(code, message="denied" if params.get("WithDecryption") is False else message)
 
     return fail
 
 
 def raise_with_request(params: Any) -> None:
-    raise build_client_error("AccessDenied", f"not {params}")
+    raise build_client_error("AccessDenied", message=f"not {params}")
 
 
 def crash(params: Any) -> None:

@@ -17,8 +17,9 @@ import pytest
 from driftwarden.compare import compare
 from driftwarden.reports.formats import FORMATS
 from tests.support.leaks.canaries import MEMBER, SECURE, WHOLE, make_canary, plant_canaries
-from tests.support.leaks.harness import STACK, LeakHarness, Outputs, build_client_error, disable_redaction
+from tests.support.leaks.harness import STACK, LeakHarness, Outputs, disable_redaction
 from tests.support.leaks.pattern_canaries import CANARY_MARKER
+from tests.support.memory.memory_aws import build_client_error
 
 Check = Callable[[Mapping[str, str]], None]
 
@@ -83,7 +84,7 @@ def log_secret_from_library(harness: LeakHarness, patch: pytest.MonkeyPatch) -> 
 
 def fail_operation(operation: str, message: str) -> Callable[[LeakHarness, pytest.MonkeyPatch], None]:
     def fail(params: Any) -> None:
-        raise build_client_error("AccessDenied", message)
+        raise build_client_error("AccessDenied", message=message)
 
     def prepare(harness: LeakHarness, patch: pytest.MonkeyPatch) -> None:
         harness.faults[operation] = fail

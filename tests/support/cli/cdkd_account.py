@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
 from tests.support.cli.runner import CliResult, invoke_cli
 from tests.support.clients import get_client
+from tests.support.memory.memory_aws import build_client_error
 
 REGION = "us-east-1"
 BUCKET = "cdkd-state-123456789012"
@@ -42,7 +42,7 @@ class Account:
         if hook := self.hooks.get(operation):
             hook()
         if code := self.errors.get(operation):
-            raise ClientError({"Error": {"Code": code, "Message": "injected"}}, operation)
+            raise build_client_error(code, operation, message="injected")
 
     def drift(self, *arguments: str, stdin: str = "") -> CliResult:
         """Run `driftwarden drift`, and check that it does not print the planted secret."""

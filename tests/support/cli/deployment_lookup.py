@@ -9,11 +9,13 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
+from tests.support.memory.memory_aws import build_client_error
+
 OUTPUTS = {"DriftwardenDeployment": "Driftwarden", "ReportsBucket": "reports", "ControlBucket": "control"}
 
 
 def deny(operation: str, message: str = "denied") -> ClientError:
-    return ClientError({"Error": {"Code": "AccessDenied", "Message": message}}, operation)
+    return build_client_error("AccessDenied", operation, message=message)
 
 
 class Requests:

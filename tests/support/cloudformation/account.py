@@ -12,7 +12,6 @@ from uuid import uuid4
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 from moto import mock_aws
 
 from driftwarden.aws.clients import Clients
@@ -31,6 +30,7 @@ from tests.support.clients import get_client
 from tests.support.cloudformation.fake import FakeCloudFormation, FakeStack
 from tests.support.handlers.context import build_context
 from tests.support.handlers.deployed import DeployedHandlers
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.delays import skip_revert_delays
 from tests.support.scan.states import scan_states
 
@@ -158,7 +158,7 @@ def account(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
         try:
             return original(client, operation, params)
         except NotImplementedError as missing:
-            raise ClientError({"Error": {"Code": "UnknownOperation"}}, operation) from missing
+            raise build_client_error("UnknownOperation", operation) from missing
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
     skip_revert_delays(monkeypatch)

@@ -12,7 +12,8 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
+
+from tests.support.memory.memory_aws import build_client_error
 
 INTEGRATION = "x-amazon-apigateway-integration"
 AUTHORIZER = "x-amazon-apigateway-authorizer"
@@ -226,7 +227,7 @@ class FakeApiGateway:
 
         def call(client: Any, operation: str, params: Any) -> Any:
             if operation in self.denied:
-                raise ClientError({"Error": {"Code": "AccessDenied"}}, operation)
+                raise build_client_error("AccessDenied", operation)
             if (respond := services.get(client.meta.service_model.service_name)) is None:
                 return original(client, operation, params)
             self.calls.append((operation, params))
@@ -243,7 +244,7 @@ class FakeApiGateway:
     def _read_rest(self, operation: str, params: Any) -> Any:
         if operation == "GetStage":
             if params["stageName"] not in self.rest["stages"]:
-                raise ClientError({"Error": {"Code": "NotFoundException"}}, operation)
+                raise build_client_error("NotFoundException", operation)
             return {"stageName": params["stageName"], **self.rest["stages"][params["stageName"]]}
         if operation == "GetMethod":
             return self.rest["paths"][params["resourceId"]][params["httpMethod"]]

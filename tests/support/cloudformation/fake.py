@@ -15,7 +15,8 @@ from uuid import uuid4
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
+
+from tests.support.memory.memory_aws import build_client_error
 
 PAGE_SIZE = 100
 NESTED = "AWS::CloudFormation::Stack"
@@ -209,7 +210,7 @@ class FakeCloudFormation:
     def _respond(self, operation: str, params: Mapping[str, Any], stacks: list[FakeStack]) -> Any:
         self.calls.append(operation)
         if code := self.errors.get(operation):
-            raise ClientError({"Error": {"Code": code, "Message": "injected"}}, operation)
+            raise build_client_error(code, operation, message="injected")
         if operation == "ListExports":
             return _get_page("Exports", [{"Name": k, "Value": v} for k, v in self.exports.items()], params)
         if "StackName" not in params:
@@ -220,10 +221,10 @@ class FakeCloudFormation:
             message = f"Stack with id {params['StackName']} does not exist"
             if not re.fullmatch(r"[a-zA-Z][-a-zA-Z0-9]*|arn:.*", params["StackName"]):
                 message = "1 validation error detected: Value at 'stackName' failed to satisfy constraint"
-            raise ClientError({"Error": {"Code": "ValidationError", "Message": message}}, operation)
+            raise build_client_error("ValidationError", operation, message=message)
         if name := params.get("ChangeSetName"):
             if name not in stack.change_sets:
-                raise ClientError({"Error": {"Code": "ChangeSetNotFound"}}, operation)
+                raise build_client_error("ChangeSetNotFound", operation)
             return stack.change_sets[name]
         if operation == "GetTemplate":
             return {"TemplateBody": _replace_non_ascii(stack.template)}

@@ -10,7 +10,6 @@ from typing import Any
 
 import botocore.client
 import pytest
-from botocore.exceptions import ClientError
 
 import execute_revert.handler
 import plan_revert.handler
@@ -33,6 +32,7 @@ from tests.support.gate.step_functions import (
 )
 from tests.support.handlers.context import build_context
 from tests.support.handlers.scanner import ScannerHarness
+from tests.support.memory.memory_aws import build_client_error
 
 LOCK = "cdkd/Shop/us-east-1/lock.json"
 WRITES = frozenset({"SetQueueAttributes", "TagQueue", "UntagQueue"})
@@ -62,11 +62,7 @@ class ApiCallRecorder:
             left[0] -= 1
             return True
 
-        response = {
-            "Error": {"Code": code, "Message": "not today"},
-            "ResponseMetadata": {"HTTPStatusCode": 500},
-        }
-        self.failures.append((applies, ClientError(response, operation)))
+        self.failures.append((applies, build_client_error(code, operation, message="not today", status=500)))
 
     def recover(self) -> None:
         """Remove all injected failures."""

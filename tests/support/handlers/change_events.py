@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.reports.storage.keys import build_resource_index_key
@@ -15,6 +14,7 @@ from driftwarden.scan.cloudtrail.change_events.resource_index import build_resou
 from process_change_events.handler import handler
 from tests.support.handlers.context import build_context
 from tests.support.handlers.scanner import ScannerHarness
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.paths import ROOT
 
 EVENTS = ROOT / "events"
@@ -38,7 +38,7 @@ class ChangeEventHarness:
             if operation != "Invoke":
                 return real(client, operation, parameters)
             if self.invoke_error_code:
-                raise ClientError({"Error": {"Code": self.invoke_error_code, "Message": SECRET}}, operation)
+                raise build_client_error(self.invoke_error_code, operation, message=SECRET)
             assert parameters["InvocationType"] == "Event"
             self.started.append((parameters["FunctionName"], json.loads(parameters["Payload"])))
             return {"StatusCode": 202}

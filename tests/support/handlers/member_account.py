@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from tests.support.handlers.scanner import ScannerHarness, build_state_key
+from tests.support.memory.memory_aws import build_client_error
 
 ACCOUNT = "444455556666"
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/driftwarden-reader"
@@ -31,7 +31,7 @@ class MemberAccount:
 
         def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
             if operation == "AssumeRole" and self.role_denied:
-                raise ClientError({"Error": {"Code": "AccessDenied", "Message": f"no {SECRET}"}}, operation)
+                raise build_client_error("AccessDenied", operation, message=f"no {SECRET}")
             return real(client, operation, parameters)
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)

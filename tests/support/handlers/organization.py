@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from coordinate_fleet import listings
 from tests.support.handlers.fleet import ACCOUNTS, OWN_READER_ARN, SECRET, FleetHarness
 from tests.support.handlers.scanner import ScannerHarness
+from tests.support.memory.memory_aws import build_client_error
 
 ORGANIZATION, SHOPS, NESTED, OTHER = (
     "o-a1b2c3d4e5",
@@ -44,7 +44,7 @@ class Organization:
 
         def call(client: Any, operation: str, request: dict[str, Any]) -> Any:
             if operation == "AssumeRole" and request["RoleArn"].split(":")[4] in self.denied:
-                raise ClientError({"Error": {"Code": "AccessDenied", "Message": SECRET}}, operation)
+                raise build_client_error("AccessDenied", operation, message=SECRET)
             if operation == "DescribeOrganization":
                 return {"Organization": {"Id": ORGANIZATION, "MasterAccountId": MANAGEMENT}}
             if operation == "AssumeRole" and request["RoleArn"] == ORGANIZATION_ROLE:
@@ -54,7 +54,7 @@ class Organization:
                 return response
             if client.meta.service_model.service_name == "organizations":
                 if not self.is_delegated and client._get_credentials().access_key not in management_keys:
-                    raise ClientError({"Error": {"Code": "AccessDeniedException"}}, operation)
+                    raise build_client_error("AccessDeniedException", operation)
                 return self._respond(operation, request.get("ParentId"))
             return send(client, operation, request)
 
@@ -62,7 +62,7 @@ class Organization:
 
     def _respond(self, operation: str, parent: str | None) -> dict[str, Any]:
         if self.error:
-            raise ClientError({"Error": {"Code": self.error, "Message": SECRET}}, operation)
+            raise build_client_error(self.error, operation, message=SECRET)
         if operation == "ListOrganizationalUnitsForParent":
             return {"OrganizationalUnits": [{"Id": NESTED}] if parent == SHOPS else []}
         found = {key: state for key, (unit, state) in self.accounts.items() if parent in (None, unit)}

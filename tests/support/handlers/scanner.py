@@ -10,7 +10,6 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from botocore.exceptions import ClientError
 from moto import mock_aws
 
 import scan_stack.pipeline
@@ -21,6 +20,7 @@ from scan_stack.context import ScanContext
 from tests.support.clients import get_client
 from tests.support.handlers.context import build_context
 from tests.support.handlers.deployed import DeployedHandlers
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.notifications.alerts import check_alert
 from tests.support.paths import ROOT
 from tests.support.reports.builders import ScannedResource, make_report
@@ -171,8 +171,7 @@ def deny_writes(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
         def call(self: Any, operation: str, arguments: dict[str, Any]) -> Any:
             put = prefix is not None and operation == "PutObject" and arguments["Key"].startswith(prefix)
             if put or (publishing and operation == "Publish"):
-                response = {"Error": {"Code": "AccessDenied", "Message": message}}
-                raise ClientError(response, operation)
+                raise build_client_error("AccessDenied", operation, message=message)
             return real(self, operation, arguments)
 
         monkeypatch.setattr(botocore.client.BaseClient, "_make_api_call", call)

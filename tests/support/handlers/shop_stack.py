@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.state.lock import LockStatus
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.clients import get_client
 from tests.support.handlers.scanner import ScannerHarness
+from tests.support.memory.memory_aws import build_client_error
 
 SNAPSHOT_KEY = "snapshots/123456789012/us-east-1/Shop.json"
 STATE_KEY = "cdkd/Shop/us-east-1/state.json"
@@ -104,7 +104,7 @@ def shop(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
 
     def fake_call(client: Any, operation: str, parameters: Any) -> Any:
         if operation in NOT_EMULATED:
-            raise ClientError({"Error": {"Code": "ResourceNotFoundException"}}, operation)
+            raise build_client_error("ResourceNotFoundException", operation)
         return call(client, operation, parameters)
 
     monkeypatch.setattr(BaseClient, "_make_api_call", fake_call)

@@ -7,8 +7,9 @@ import json
 from typing import Any, Final
 from urllib.parse import quote
 
-from tests.support.leaks.harness import LeakHarness, build_client_error
+from tests.support.leaks.harness import LeakHarness
 from tests.support.leaks.pattern_canaries import CANARY_MARKER, format_canary, plant_pattern_canaries
+from tests.support.memory.memory_aws import build_client_error
 
 
 def make_canary(name: str) -> str:
@@ -317,7 +318,7 @@ def _plant_secret_names(harness: LeakHarness) -> None:
         "NoEchoNameUnread",
         "AWS::S3::Bucket",
         {"BucketName": "***"},
-        build_client_error("Throttling", f"bucket {make_canary('noecho-bucket')} is busy"),
+        build_client_error("Throttling", message=f"bucket {make_canary('noecho-bucket')} is busy"),
         physicalId=make_canary("noecho-bucket"),
         noEchoLeaves=[["BucketName"]],
     )
@@ -325,7 +326,7 @@ def _plant_secret_names(harness: LeakHarness) -> None:
         "UnresolvedName",
         "AWS::S3::Bucket",
         {"BucketName": REF_MISSING, "Tags": []},
-        build_client_error("AccessDenied", f"not {make_canary('unresolved-name')}"),
+        build_client_error("AccessDenied", message=f"not {make_canary('unresolved-name')}"),
         physicalId=make_canary("unresolved-name"),
     )
 
@@ -335,13 +336,15 @@ def _plant_failures(harness: LeakHarness) -> None:
         "Denied",
         "AWS::SNS::Topic",
         {"DisplayName": REF_WHOLE},
-        build_client_error("AccessDeniedException", f"not with {WHOLE} or {quote(WHOLE)}"),
+        build_client_error("AccessDeniedException", message=f"not with {WHOLE} or {quote(WHOLE)}"),
     )
     harness.add(
         "Throttled",
         "AWS::SNS::Topic",
         {"DisplayName": "a"},
-        build_client_error("ThrottlingException", f"slower with {SECURE}, {MEMBER}, {make_canary('env')}"),
+        build_client_error(
+            "ThrottlingException", message=f"slower with {SECURE}, {MEMBER}, {make_canary('env')}"
+        ),
     )
     harness.add("Broken", "AWS::SNS::Topic", {"DisplayName": "a"}, ValueError(make_canary("exception")))
     harness.add("Crashed", "AWS::SNS::Topic", {"DisplayName": "a"}, RuntimeError(make_canary("exception-2")))

@@ -14,7 +14,6 @@ from typing import Any
 import boto3
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 import execute_revert.handler
 import plan_revert.handler
@@ -40,6 +39,7 @@ from tests.support.gate.step_functions import (
 )
 from tests.support.handlers.context import build_context
 from tests.support.handlers.deployed import DeployedHandlers
+from tests.support.memory.memory_aws import build_client_error
 
 REGION = "us-east-1"
 STATE_BUCKET = f"cdkd-state-{ACCOUNT}"
@@ -49,10 +49,6 @@ STATE_KEY = f"cdkd/{STACK}/{REGION}/state.json"
 
 Outputs = dict[str, str]
 Fault = Callable[[Mapping[str, Any]], None]
-
-
-def build_client_error(code: str, message: str, operation: str = "Anything") -> ClientError:
-    return ClientError({"Error": {"Code": code, "Message": message}}, operation)
 
 
 class LeakHarness:
@@ -292,7 +288,7 @@ class LeakHarness:
         live = self.live.get(params["Identifier"])
         if live is None:
             raise build_client_error(
-                "ResourceNotFoundException", f"{params['Identifier']} was not found", "GetResource"
+                "ResourceNotFoundException", "GetResource", message=f"{params['Identifier']} was not found"
             )
         if isinstance(live, Exception):
             raise live
@@ -308,7 +304,7 @@ class LeakHarness:
         result = self.secrets.get(params["SecretId"])
         if result is None:
             raise build_client_error(
-                "ResourceNotFoundException", f"no {params['SecretId']}", "GetSecretValue"
+                "ResourceNotFoundException", "GetSecretValue", message=f"no {params['SecretId']}"
             )
         return {"SecretString": result, "Name": params["SecretId"]}
 
@@ -317,7 +313,7 @@ class LeakHarness:
         return {"Parameter": {"Name": params["Name"], "Type": "SecureString", "Value": value}}
 
     def _deny_batch(self, params: Mapping[str, Any]) -> Any:
-        raise build_client_error("AccessDeniedException", "no batches")
+        raise build_client_error("AccessDeniedException", message="no batches")
 
 
 def _format_message_part(part: Any) -> str:

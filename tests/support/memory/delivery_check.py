@@ -6,14 +6,13 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from botocore.exceptions import ClientError
-
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model.finding import OPEN_STATES
 from driftwarden.notifications.digest.queue import ChangeBatch, QueuedChange
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import DIGEST_QUEUE
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.watched_stack import WatchedStack
 
 Fault = str | int
@@ -67,7 +66,7 @@ class DeliveryCheck:
             with self._lock:
                 self.requests.append(f"{operation} {key}".strip())
                 if len(self.requests) == self._failing_request:
-                    raise ClientError({"Error": {"Code": "InternalError", "Message": "injected"}}, operation)
+                    raise build_client_error("InternalError", operation, message="injected")
         response = self._call(operation, request)
         if operation == "PutObject" and key.startswith(DIGEST_QUEUE):
             self.queued += ChangeBatch.parse(request["Body"]).changes

@@ -11,7 +11,7 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
-from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.tool_estate import REGION, MemoryAccount, build_queue, build_security_group
 from tests.support.notifications.digests import run_digest
@@ -24,10 +24,7 @@ SETTINGS: Final = {
     "scanIntervalMinutes": 75,
     "urgentTopicArn": URGENT_TOPIC,
 }
-UNAVAILABLE: Final = ClientError(
-    {"Error": {"Code": "Unavailable", "Message": "Try later"}, "ResponseMetadata": {"HTTPStatusCode": 503}},
-    "DescribeStacks",
-)
+UNAVAILABLE: Final = build_client_error("Unavailable", "DescribeStacks", message="Try later", status=503)
 
 
 class ListedStacks:
@@ -124,7 +121,7 @@ def list_kinds(alerts: list[Alert]) -> list[str]:
 
 
 def deny(reason: str = "with an explicit deny in a service control policy") -> ClientError:
-    return ClientError({"Error": {"Code": "AccessDenied", "Message": f"Not authorized {reason}"}}, "Read")
+    return build_client_error("AccessDenied", "Read", message=f"Not authorized {reason}")
 
 
 LOCK_OUT: Final = deny("with an explicit deny in a resource-based policy")

@@ -35,8 +35,14 @@ def build_tags(values: dict[str, int]) -> list[dict[str, str]]:
     return [{"Key": name, "Value": f"t{values[name]}"} for name in TAGS if values[name]]
 
 
-def build_client_error(code: str, operation: str = "Call") -> ClientError:
-    return ClientError({"Error": {"Code": code, "Message": code}}, operation)
+def build_client_error(
+    code: str, operation: str = "Call", *, message: str | None = None, status: int | None = None
+) -> ClientError:
+    """Return an error as botocore raises it. `message` defaults to the code. `status` is the HTTP status."""
+    response: Any = {"Error": {"Code": code, "Message": code if message is None else message}}
+    if status is not None:
+        response["ResponseMetadata"] = {"HTTPStatusCode": status}
+    return ClientError(response, operation)
 
 
 def _etag(body: bytes) -> str:

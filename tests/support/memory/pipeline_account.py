@@ -17,10 +17,9 @@ from functools import partial
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 from botocore.response import StreamingBody
 
-from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.tool_estate import (
     REGION,
     MemoryAccount,
@@ -313,11 +312,7 @@ class PipelineAccount(MemoryAccount):
 
     def _read(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         if not self._is_available and operation.startswith(_UNAVAILABLE):
-            error: Any = {
-                "Error": {"Code": "ServiceUnavailable"},
-                "ResponseMetadata": {"HTTPStatusCode": 503},
-            }
-            raise ClientError(error, operation)
+            raise build_client_error("ServiceUnavailable", operation, status=503)
         if operation == "DescribeRule":
             arn = f"arn:aws:events:{REGION}:{ACCOUNT}:rule/{request['Name']}"
             return {"Arn": arn, **self.resources[request["Name"]]}

@@ -6,10 +6,9 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
 from tests.support.cloudformation.fake import FakeCloudFormation
-from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.tool_estate import (
     REGION,
     MemoryAccount,
@@ -142,10 +141,10 @@ class TeamAccount(MemoryAccount):
     def _read(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         is_affected = operation != "AssumeRole" and any(part in operation for part in _THROTTLED_OPERATIONS)
         if self._hour == THROTTLED and is_affected:
-            raise ClientError({"Error": {"Code": "Throttling", "Message": "Rate exceeded"}}, operation)
+            raise build_client_error("Throttling", operation, message="Rate exceeded")
         if self._hour >= READ_DENIED and operation == "DescribeSecurityGroups":
             message = "Not authorized, with an explicit deny in a service control policy"
-            raise ClientError({"Error": {"Code": _DENIAL_CODE, "Message": message}}, operation)
+            raise build_client_error(_DENIAL_CODE, operation, message=message)
         if operation == "DescribeRegions":
             names = [REGION, NEW_REGION] if self._hour >= REGION_ENABLED else [REGION]
             return {"Regions": [{"RegionName": name} for name in names]}

@@ -11,7 +11,6 @@ from typing import Any
 
 import boto3
 import pytest
-from botocore.exceptions import ClientError
 from moto import mock_aws
 
 from driftwarden.aws.clients import get_default_clients
@@ -30,6 +29,7 @@ from runtime import function
 from scan_stack.comparison import Comparison
 from tests.support import clock
 from tests.support.findings.timelines import Factory, ScanTimeline
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.notifications.alerts import assume_ends
 from tests.support.notifications.publishing import PublishResult, create_listed_context, publish_when_finished
 from tests.support.reports.builders import REF, ScannedResource, make_report, make_resource
@@ -161,11 +161,7 @@ def fail_operation() -> Callable[..., Any]:
         def call(**arguments: Any) -> Any:
             if when is not None and not when(**arguments):
                 return real(**arguments)
-            response = {
-                "Error": {"Code": code, "Message": "not today"},
-                "ResponseMetadata": {"HTTPStatusCode": status},
-            }
-            raise ClientError(response, operation)
+            raise build_client_error(code, operation, message="not today", status=status)
 
         setattr(client, operation, call)
 

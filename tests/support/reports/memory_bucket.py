@@ -7,9 +7,8 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
-from botocore.exceptions import ClientError
-
 from driftwarden.reports.storage.s3 import ReportBucket
+from tests.support.memory.memory_aws import build_client_error
 
 
 class MemoryBucket(ReportBucket):
@@ -30,7 +29,7 @@ class MemoryBucket(ReportBucket):
         is_taken = "IfNoneMatch" in condition and key in self.objects
         is_changed = "IfMatch" in condition and condition["IfMatch"] != self._get_etag(key)
         if is_taken or is_changed:
-            error = ClientError({"Error": {"Code": "PreconditionFailed"}}, "PutObject")
+            error = build_client_error("PreconditionFailed", "PutObject")
             raise self.build_error("PutObject", key, error) from error
         self.objects[key] = body
         return self._get_etag(key)

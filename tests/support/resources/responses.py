@@ -8,7 +8,7 @@ from typing import Any, Protocol
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError, ConnectionClosedError
+from botocore.exceptions import ConnectionClosedError
 from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
@@ -17,6 +17,7 @@ from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
+from tests.support.memory.memory_aws import build_client_error
 
 REGION = "eu-central-1"
 
@@ -34,10 +35,7 @@ class StubResponses(dict[str, Any]):
 
     def add_error(self, operation: str, code: str, *, status: int = 400) -> None:
         """Make the operation raise a ClientError with this code."""
-        self[operation] = ClientError(
-            {"Error": {"Code": code, "Message": "no"}, "ResponseMetadata": {"HTTPStatusCode": status}},
-            operation.partition(":")[2],
-        )
+        self[operation] = build_client_error(code, operation.partition(":")[2], message="no", status=status)
 
     def add_connection_error(self, operation: str) -> None:
         """Make the operation raise ConnectionClosedError."""

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 from botocore.validate import ParamValidator
 
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.sandbox import READ_PREFIXES, Sandbox
 
 Responder = Callable[[dict[str, Any]], Any]
@@ -49,6 +49,6 @@ def make_failing_stub(code: str, operation: str) -> Responder:
     """Return a stub that always raises the given error code."""
 
     def respond(params: dict[str, Any]) -> Any:
-        raise ClientError({"Error": {"Code": code, "Message": "refused"}}, operation)
+        raise build_client_error(code, operation, message="refused")
 
     return respond

@@ -9,7 +9,6 @@ from typing import Any
 from unittest import mock
 
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
@@ -25,16 +24,12 @@ from driftwarden.resources.spec.responses import get_path
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.memory.memory_aws import build_client_error
 
 REGION = "us-east-1"
 Requests = list[tuple[str, dict[str, Any]]]
 Responses = Mapping[str, Any]
 NO_DELAYS = RevertTimeouts(retry_delays=(0,), poll_delays=(0, 0), verify_delays=(0,))
-
-
-def make_client_error(code: str, operation: str) -> ClientError:
-    """Build a ClientError with the given code."""
-    return ClientError({"Error": {"Code": code, "Message": "no"}}, operation)
 
 
 @cache
@@ -69,7 +64,7 @@ def stub_update(
         if not operation.startswith(("BatchGet", "Describe", "Get", "Head", "List")):
             requests.append((operation, params))
         elif operation not in responses and operation in absent:
-            raise make_client_error(absent[operation][0], operation)
+            raise build_client_error(absent[operation][0], operation)
         result = responses.get(operation, {})
         if isinstance(result, list):
             call_counts[operation] = call_counts.get(operation, 0) + 1

@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 from moto import mock_aws
 
 from driftwarden.aws.clients import Clients
@@ -36,6 +35,7 @@ from driftwarden.state import StateStore
 from driftwarden.state.source import StackSource
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.clients import get_client
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.authorization import WriteLog
 from tests.support.scan.states import scan_states
 
@@ -279,8 +279,7 @@ def sandbox(monkeypatch: pytest.MonkeyPatch) -> Iterator[Sandbox]:
             try:
                 return original(client, operation, params)
             except NotImplementedError as missing:
-                unknown = {"Error": {"Code": "UnknownOperation", "Message": str(missing)}}
-                raise ClientError(unknown, operation) from missing
+                raise build_client_error("UnknownOperation", operation, message=str(missing)) from missing
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
         yield sandbox

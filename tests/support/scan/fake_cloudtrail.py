@@ -8,8 +8,6 @@ from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any, cast
 
-from botocore.exceptions import ClientError
-
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
@@ -20,6 +18,7 @@ from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from tests.support.findings.timelines import make_drifted
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.reports.builders import make_report
 
 ACCOUNT = "111122223333"
@@ -31,7 +30,7 @@ ORDERS = ResourceState(
 )
 SECRET = "planted-secret-7f3a"
 NOW = "2026-03-01T12:00:00Z"
-DENIED = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
+DENIED = build_client_error("AccessDeniedException", "LookupEvents")
 
 
 class FakeCloudTrail:

@@ -7,13 +7,13 @@ from typing import Any
 
 import boto3
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor.check import Check
 from driftwarden.cli.commands.doctor.run import run_checks
 from tests.support.cli.doctor import INBOX, TOPICS, create_stack, get_subscription
 from tests.support.cli.stacks import CliRunner
+from tests.support.memory.memory_aws import build_client_error
 
 OUTPUT_TOPICS = ("Alerts", "Urgent", "Chat", "Alarms", "Approvals")
 OWN_TOPICS = (*OUTPUT_TOPICS, "Driftwarden-alerts-shop")
@@ -61,7 +61,7 @@ def make_failing_clients(operation: str, code: str) -> Clients:
 
     def fail(params: dict[str, Any], **_: Any) -> None:
         if params.get("TopicArn", params.get("SubscriptionArn", "")).startswith(f"{TOPICS}Alerts"):
-            raise ClientError({"Error": {"Code": code, "Message": "No"}}, operation)
+            raise build_client_error(code, operation, message="No")
 
     clients = Clients()
     for region in (None, clients.region):

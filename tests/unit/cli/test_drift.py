@@ -21,6 +21,7 @@ from tests.support.cli.stacks import (
     create_queue,
     put_state,
 )
+from tests.support.memory.memory_aws import build_client_error
 
 
 def test_clean_stack_exits_0(run: CliRunner) -> None:
@@ -124,13 +125,12 @@ def test_malformed_entry_exits_2(run: CliRunner, resources: object, cause: str) 
 
 def test_denied_read_names_action_and_continues(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
     from botocore.client import BaseClient
-    from botocore.exceptions import ClientError
 
     original = BaseClient._make_api_call
 
     def deny_topics(client: Any, operation: str, params: Any) -> Any:
         if operation == "GetTopicAttributes":
-            raise ClientError({"Error": {"Code": "AuthorizationError", "Message": "no"}}, operation)
+            raise build_client_error("AuthorizationError", operation, message="no")
         return original(client, operation, params)
 
     topic = {"physicalId": "arn:aws:sns:us-east-1:1:t", "resourceType": "AWS::SNS::Topic", "properties": {}}

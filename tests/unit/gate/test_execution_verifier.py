@@ -9,11 +9,12 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from botocore.exceptions import ClientError, ReadTimeoutError
+from botocore.exceptions import ReadTimeoutError
 
 from driftwarden.core.errors import ServiceUnavailableError, UnverifiedInvocationError
 from driftwarden.gate.execution_verifier import ExecutionInfo, ExecutionVerifier
 from tests.support.gate.builders import make_decision
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.tables import table
 
 MACHINE = "arn:aws:states:eu-central-1:1:stateMachine:Driftwarden"
@@ -37,9 +38,7 @@ class LaggingStepFunctions:
     def describe_execution(self, *, executionArn: str) -> dict[str, Any]:
         self._raise_if_failing()
         if self._is_stale():
-            raise ClientError(
-                {"Error": {"Code": "ExecutionDoesNotExist", "Message": "?"}}, "DescribeExecution"
-            )
+            raise build_client_error("ExecutionDoesNotExist", "DescribeExecution", message="?")
         fields = {"stateMachineArn": f"{MACHINE}-run", "status": "RUNNING", "startDate": NOW}
         return {**fields, "executionArn": executionArn, "input": "{}"}
 
@@ -95,8 +94,8 @@ def test_previous_state_is_rejected() -> None:
 @pytest.mark.parametrize(
     "error",
     [
-        ClientError({"Error": {"Code": "AccessDeniedException", "Message": "no"}}, "DescribeExecution"),
-        ClientError({"Error": {"Code": "ThrottlingException", "Message": "no"}}, "DescribeExecution"),
+        build_client_error("AccessDeniedException", "DescribeExecution", message="no"),
+        build_client_error("ThrottlingException", "DescribeExecution", message="no"),
         ReadTimeoutError(endpoint_url="https://states"),
     ],
 )

@@ -8,11 +8,11 @@ from datetime import UTC, datetime
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import IdentityUnknown, NotAllowed
 from driftwarden.gate.approver_policy import ApproverPolicy
 from driftwarden.gate.identity import look_up_execution_caller, parse_identity
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.tables import table
 
 STS = "arn:aws:sts::111122223333:assumed-role"
@@ -189,9 +189,7 @@ def test_repeated_start_does_not_change_caller() -> None:
     "trail",
     [
         FakeCloudTrail(),
-        FakeCloudTrail(
-            error=ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, "LookupEvents")
-        ),
+        FakeCloudTrail(error=build_client_error("AccessDenied", "LookupEvents", message="no")),
     ],
 )
 def test_missing_event_or_failed_lookup_raises(trail: Any) -> None:

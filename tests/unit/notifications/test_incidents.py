@@ -7,7 +7,6 @@ from typing import Final
 from unittest.mock import Mock
 
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import StackId
@@ -25,6 +24,7 @@ from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_stack_path
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.notifications.builders import (
     CRITICAL,
     EARLIER,
@@ -241,7 +241,7 @@ def test_listed_stack_ends_an_incident_only_from_its_stored_history(is_saved: bo
 @pytest.mark.parametrize(("code", "expected"), [("AuthorizationError", True), ("InternalError", False)])
 def test_only_a_denied_check_counts_as_a_pager(code: str, expected: bool) -> None:
     clients = Mock()
-    clients.retrying_client().get_paginator.side_effect = ClientError({"Error": {"Code": code}}, "List")
+    clients.retrying_client().get_paginator.side_effect = build_client_error(code, "List")
     assert replace(MemorySender(Route.URGENT).context, clients=clients).has_pager() is expected
 
 

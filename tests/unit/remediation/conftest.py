@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 from botocore.validate import ParamValidator
 
 from driftwarden.core.model import ResourceState
@@ -23,6 +22,7 @@ from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests, RunUpdate
 
 
@@ -43,7 +43,7 @@ def requests(monkeypatch: pytest.MonkeyPatch) -> tuple[Requests, dict[str, Any]]
         if isinstance(response, list):
             response = response.pop(0) if response else {}
         if isinstance(response, str):
-            raise ClientError({"Error": {"Code": response, "Message": "no"}}, operation)
+            raise build_client_error(response, operation, message="no")
         if isinstance(response, Exception):
             raise response
         return response

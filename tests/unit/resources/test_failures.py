@@ -6,7 +6,7 @@ from itertools import product
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError, ReadTimeoutError
+from botocore.exceptions import ReadTimeoutError
 
 from driftwarden.core.model import UNKNOWN, DeletedResource, LiveResource, Properties, ReadFailure
 from driftwarden.resources import registry
@@ -18,6 +18,7 @@ from scripts.generate.stub_reads import (
     deny_only,
     read_with_stub,
 )
+from tests.support.memory.memory_aws import build_client_error
 
 TYPES = tuple(spec for spec in registry.list_types() if spec.has_reader)
 TYPES_WITH_CALLS = tuple(spec for spec in TYPES if spec.calls or spec.extra_read_calls)
@@ -57,7 +58,7 @@ DELETED_ON_EMPTY_RESPONSE = {
 
 def fail_with(code: str) -> ApiStub:
     def respond(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
-        raise ClientError({"Error": {"Code": code, "Message": "no"}}, operation)
+        raise build_client_error(code, operation, message="no")
 
     return respond
 

@@ -7,12 +7,11 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.reports.storage.keys import build_watchlist_key
 from tests.support.memory.commands import run, run_status
 from tests.support.memory.fixtures import memory_environment
-from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.tool_estate import build_policy, build_queue, build_role
 from tests.support.memory.unmanaged import CLOUDFORMATION, MALLORY, PLACEHOLDER, CreationFleet
@@ -43,8 +42,7 @@ def deny_state_bucket(fleet: CreationFleet, monkeypatch: pytest.MonkeyPatch) -> 
 
     def respond(operation: str, request: dict[str, Any]) -> dict[str, Any]:
         if request.get("Bucket") == f"cdkd-state-{ACCOUNT}":
-            response: Any = {"Error": {"Code": "AccessDenied"}, "ResponseMetadata": {"HTTPStatusCode": 403}}
-            raise ClientError(response, operation)
+            raise build_client_error("AccessDenied", operation, status=403)
         return call(operation, request)
 
     monkeypatch.setattr(fleet.account, "call", respond)

@@ -18,6 +18,7 @@ from driftwarden.remediation.apply import writer
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.state import LockOperation
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.sandbox import BUCKET, KEY, REF, REGION, Sandbox
 
 SECRET = "tr0ub4dor-and-3"
@@ -61,10 +62,6 @@ def inject_fault(monkeypatch: pytest.MonkeyPatch, sandbox: Sandbox) -> Callable[
     return install
 
 
-def make_error(code: str) -> ClientError:
-    return ClientError({"Error": {"Code": code, "Message": "no"}}, "SetQueueAttributes")
-
-
 def lock_exists() -> bool:
     found = boto3.client("s3", region_name=REGION).list_objects_v2(
         Bucket=BUCKET, Prefix=KEY.replace("state.json", "lock.json")
@@ -79,7 +76,7 @@ def test_failed_resource_does_not_affect_others(
 
     def fault(url: str, call: Callable[[], Any]) -> Any:
         if url == urls[1]:
-            raise make_error("InvalidAttributeValue")
+            raise build_client_error("InvalidAttributeValue", "SetQueueAttributes", message="no")
         return call()
 
     plan = sandbox.plan()

@@ -13,13 +13,8 @@ from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.schema import get_schema
-from tests.support.reverts.requests import (
-    Requests,
-    capture_writes,
-    make_client_error,
-    make_resource_state,
-    stub_update,
-)
+from tests.support.memory.memory_aws import build_client_error
+from tests.support.reverts.requests import Requests, capture_writes, make_resource_state, stub_update
 
 SOURCE = make_resource_state("AWS::AppSync::DataSource", "a1b2|orders")
 SOURCE_ARN = "arn:aws:appsync:us-east-1:123456789012:apis/a1b2/datasources/orders"
@@ -114,7 +109,7 @@ def test_replaced_tag_list_keeps_aws_tags() -> None:
     "code", ["ResourceNotFoundException", "AccessDeniedException", "GeneralServiceException"]
 )
 def test_failed_read_writes_nothing(code: str) -> None:
-    responses = build_responses(make_client_error(code, "GetResource"))
+    responses = build_responses(build_client_error(code, "GetResource"))
     with (
         stub_update(SOURCE, responses, {"Description": "orders"}) as (update, requests),
         pytest.raises(Exception, match=code),
@@ -126,7 +121,7 @@ def test_failed_read_writes_nothing(code: str) -> None:
 def test_unsupported_action_raises_not_supported() -> None:
     live_responses = build_responses(
         build_resource_response(Name="edited"),
-        UpdateResource=make_client_error("UnsupportedActionException", "UpdateResource"),
+        UpdateResource=build_client_error("UnsupportedActionException", "UpdateResource"),
     )
     with pytest.raises(UpdateNotSupported):
         capture_writes(SOURCE, live_responses, {"Description": "orders"})

@@ -10,7 +10,8 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.scan.settings import ScanSettings
-from tests.support.reverts.requests import capture_writes, make_client_error, make_resource_state
+from tests.support.memory.memory_aws import build_client_error
+from tests.support.reverts.requests import capture_writes, make_resource_state
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
 
 PATTERN = {"source": ["shop.orders"]}
@@ -167,7 +168,7 @@ def test_service_managed_rule_is_refused(desired: dict[str, Any]) -> None:
 
 def test_full_rule_loses_the_added_target_before_it_gets_the_declared_one() -> None:
     *kept, added, declared = ({"Id": name, "Arn": QUEUE} for name in "abcdef")
-    full = make_client_error("LimitExceededException", "PutTargets")
+    full = build_client_error("LimitExceededException", "PutTargets")
     responses = build_responses(*kept, added, **SCHEDULED) | {"PutTargets": [full, {}]}
     requests = capture_writes(RULE, responses, {"Targets": [*kept, declared]})
     assert [name for name, _ in requests] == ["PutTargets", "RemoveTargets", "PutTargets"]

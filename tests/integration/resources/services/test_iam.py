@@ -13,8 +13,9 @@ from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.settings import ScanSettings
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.iam_documents import TRUST, build_document
-from tests.support.reverts.requests import capture_writes, make_client_error, make_resource_state
+from tests.support.reverts.requests import capture_writes, make_resource_state
 from tests.support.reverts.sandbox import REGION, Sandbox
 
 
@@ -222,7 +223,7 @@ ROLE_RESPONSES = {
 
 
 def test_policy_is_detached_first_at_quota() -> None:
-    full: list[Any] = [make_client_error("LimitExceeded", "AttachRolePolicy"), {}]
+    full: list[Any] = [build_client_error("LimitExceeded", "AttachRolePolicy"), {}]
     requests = capture_writes(
         make_resource_state("AWS::IAM::Role", "worker"),
         {**ROLE_RESPONSES, "AttachRolePolicy": full},

@@ -7,10 +7,10 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.scan.settings import ScanSettings
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.gaps import stub_operations
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
 
@@ -65,7 +65,7 @@ class LogGroupFixture:
 
     def _get_protection_policy(self) -> dict[str, Any]:
         if "protection" not in self.documents:
-            raise ClientError({"Error": {"Code": "ResourceNotFoundException"}}, "GetDataProtectionPolicy")
+            raise build_client_error("ResourceNotFoundException", "GetDataProtectionPolicy")
         return {"policyDocument": self.documents["protection"]}
 
     def _list_index_policies(self) -> list[dict[str, Any]]:

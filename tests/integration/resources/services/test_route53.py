@@ -9,7 +9,8 @@ import pytest
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.write.writes import apply_update
-from tests.support.reverts.requests import capture_writes, make_client_error, make_resource_state, stub_update
+from tests.support.memory.memory_aws import build_client_error
+from tests.support.reverts.requests import capture_writes, make_resource_state, stub_update
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
 
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
@@ -265,7 +266,7 @@ def test_query_logging_is_replaced_or_deleted() -> None:
 
 
 def test_query_logging_rolls_back_on_failure() -> None:
-    refused = make_client_error("NoSuchCloudWatchLogsLogGroup", "CreateQueryLoggingConfig")
+    refused = build_client_error("NoSuchCloudWatchLogsLogGroup", "CreateQueryLoggingConfig")
     record, responses = stub_private_zone(
         ListQueryLoggingConfigs=build_logging_response(OTHER_LOGS), CreateQueryLoggingConfig=[refused, {}]
     )

@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.schedule import is_scan_due
 from tests.support import clock
 from tests.support.cloudformation.account import REGION, Account
+from tests.support.memory.memory_aws import build_client_error
 
 SECRET = "Zq7c41be09d3f5a8x2Lm6Tt0"
 OTHER_QUEUE = "https://sqs.us-east-1.amazonaws.com/123456789012/mail"
@@ -320,7 +320,7 @@ class TestSideEffects:
     @pytest.mark.parametrize("problem", ["denied", "truncated"])
     def test_unreadable_history_alerts(self, shop: Shop, problem: str) -> None:
         shop.deploy()
-        denied = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
+        denied = build_client_error("AccessDeniedException", "LookupEvents")
         shop.response = denied if problem == "denied" else {"NextToken": "more"}
         assert shop.scan() == [DERIVED]
 

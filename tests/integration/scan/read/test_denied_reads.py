@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.clients import get_client
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.handlers.scanner import ACCOUNT, ScannerHarness
 from tests.support.handlers.shop_stack import CANARY, REFERENCE, STATE_KEY, get_changes
+from tests.support.memory.memory_aws import build_client_error
 
 BLOCK = dict.fromkeys(
     ("BlockPublicAcls", "BlockPublicPolicy", "IgnorePublicAcls", "RestrictPublicBuckets"), True
@@ -40,11 +40,11 @@ class Bucket:
 
         def call(client: Any, operation: str, params: Any) -> Any:
             if operation in self.denied and params.get("Bucket") == "data":
-                raise ClientError({"Error": {"Code": "AccessDenied", "Message": CANARY}}, operation)
+                raise build_client_error("AccessDenied", operation, message=CANARY)
             try:
                 return original(client, operation, params)
             except NotImplementedError as missing:
-                raise ClientError({"Error": {"Code": "UnknownOperation"}}, operation) from missing
+                raise build_client_error("UnknownOperation", operation) from missing
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
         get_client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))

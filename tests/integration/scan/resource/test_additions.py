@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.core.model import NotComparedCause, Outcome, ResourceState
 from driftwarden.core.rules.rule_file import parse_rules
@@ -18,6 +17,7 @@ from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
 from driftwarden.scan.cloudtrail.attribution.queries import build_query
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.state import StateStore
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.additions import (
     CASES,
     deploy_other_stack,
@@ -124,7 +124,7 @@ def test_unavailable_feature_leaves_the_parent_compared(
 
     def reject(request: dict[str, Any]) -> Any:
         requests.append(request)
-        raise ClientError({"Error": {"Code": code, "Message": message}}, operation)
+        raise build_client_error(code, operation, message=message)
 
     stub_operations(sandbox, monkeypatch, {operation: reject})
     assert {resource.outcome for resource in sandbox.scan().resources} == {Outcome.CLEAN}

@@ -9,7 +9,6 @@ from typing import Any
 
 import boto3
 import pytest
-from botocore.exceptions import ClientError
 from moto.rds.models import rds_backends
 
 from driftwarden.core.model import ReadFailure
@@ -27,6 +26,7 @@ from tests.support.handlers.shop_stack import (
     get_changes,
     shop,
 )
+from tests.support.memory.memory_aws import build_client_error
 
 __all__ = ["shop"]
 
@@ -202,9 +202,7 @@ class TestUnavailableData:
         def throttle(bucket: ReportBucket, key: str) -> Any:
             if not key.startswith("snapshots/"):
                 return get(bucket, key)
-            raise bucket.build_error(
-                "GetObject", key, ClientError({"Error": {"Code": "SlowDown"}}, "GetObject")
-            )
+            raise bucket.build_error("GetObject", key, build_client_error("SlowDown", "GetObject"))
 
         monkeypatch.setattr(ReportBucket, "get", throttle)
         report = shop.scan()

@@ -8,7 +8,7 @@ from typing import Any
 from unittest.mock import patch
 
 import pytest
-from botocore.exceptions import ClientError, ReadTimeoutError
+from botocore.exceptions import ReadTimeoutError
 
 from coordinate_fleet.problems import track_discovery
 from driftwarden.aws.clients import Clients
@@ -24,13 +24,13 @@ from driftwarden.notifications.causes import Route
 from driftwarden.notifications.recording import record_updates
 from driftwarden.notifications.updates import list_updates
 from driftwarden.state.cloudformation.api import StackApi
+from tests.support.memory.memory_aws import build_client_error
 
 ACCOUNTS = ("111122223333", "444455556666")
 ROLES = [f"arn:aws:iam::{account}:role/driftwarden-reader" for account in ACCOUNTS]
 NOW = "2026-03-01T00:00:00Z"
-POLICY_DENIAL = ClientError(
-    {"Error": {"Code": "AccessDenied", "Message": "... with an explicit deny in a service control policy"}},
-    "ListStacks",
+POLICY_DENIAL = build_client_error(
+    "AccessDenied", "ListStacks", message="... with an explicit deny in a service control policy"
 )
 States = dict[str, Sequence[StackRef] | str]
 

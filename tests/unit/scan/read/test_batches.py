@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
@@ -18,6 +17,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.scan.states import scan_states
 
 REGION = "eu-west-1"
@@ -38,12 +38,12 @@ class FakeSsm:
 
     def GetParameters(self, params: Mapping[str, Any]) -> Any:
         if isinstance(self.batch, str):
-            raise ClientError({"Error": {"Code": self.batch, "Message": "no"}}, "GetParameters")
+            raise build_client_error(self.batch, "GetParameters", message="no")
         return {"Parameters": [_make_parameter(n, self.batch[n]) for n in params["Names"] if n in self.batch]}
 
     def GetParameter(self, params: Mapping[str, Any]) -> Any:
         if params["Name"] not in self.values:
-            raise ClientError({"Error": {"Code": "ParameterNotFound", "Message": "no"}}, "GetParameter")
+            raise build_client_error("ParameterNotFound", "GetParameter", message="no")
         return {"Parameter": _make_parameter(params["Name"], self.values[params["Name"]])}
 
     def DescribeParameters(self, params: Mapping[str, Any]) -> Any:

@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import (
@@ -19,6 +18,7 @@ from driftwarden.core.model import (
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.memory.memory_aws import build_client_error
 
 BUCKET = "arn:aws:s3tables:eu-west-1:123456789012:bucket/b"
 
@@ -35,7 +35,7 @@ def read(
     def call(client: Any, operation: str, params: Any) -> Any:
         response = responses[operation]
         if isinstance(response, str):
-            raise ClientError({"Error": {"Code": response, "Message": "no"}}, operation)
+            raise build_client_error(response, operation, message="no")
         return response
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)

@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import LiveResource, ReadFailure, ResourceState
@@ -17,6 +16,7 @@ from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.rate_limiter import TokenBucket
+from tests.support.memory.memory_aws import build_client_error
 
 SCANS = 20
 READS = 60
@@ -124,9 +124,7 @@ def read_throttled(times: int, monkeypatch: pytest.MonkeyPatch) -> Any:
     def call(client: Any, operation: str, params: Any) -> Any:
         remaining[0] -= 1
         if remaining[0] >= 0:
-            raise ClientError(
-                {"Error": {"Code": "ThrottlingException", "Message": "Rate exceeded"}}, operation
-            )
+            raise build_client_error("ThrottlingException", operation, message="Rate exceeded")
         return {"Attributes": {"DelaySeconds": "1"}} if operation == "GetQueueAttributes" else {"Tags": {}}
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)

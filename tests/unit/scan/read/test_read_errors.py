@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError, EndpointConnectionError, ParamValidationError
+from botocore.exceptions import EndpointConnectionError, ParamValidationError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.validation import MalformedResponseError
@@ -14,6 +14,7 @@ from driftwarden.core.model import LiveResource, ReadFailure, ResourceState
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.memory.memory_aws import build_client_error
 
 QUEUE = ResourceState(logical_id="Queue", resource_type="AWS::SQS::Queue", physical_id="u", properties={})
 
@@ -54,7 +55,7 @@ def test_unsupported_operation_is_called_once(
             return {"logGroups": [{"logGroupName": params["logGroupNamePrefix"], "arn": "arn:a"}]}
         if operation == "ListTagsForResource":
             return {"tags": {}}
-        raise ClientError({"Error": {"Code": "UnknownOperationException", "Message": ""}}, operation)
+        raise build_client_error("UnknownOperationException", operation, message="")
 
     monkeypatch.setattr(BaseClient, "_make_api_call", fake_api_call)
     access = ReadAccess(region="eu-west-1", clients=Clients(region="eu-west-1"), rate_limiter=RateLimiter())

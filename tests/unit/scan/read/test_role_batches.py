@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.scan.states import scan_states
 
 REGION = "eu-west-1"
@@ -31,7 +31,7 @@ class FakeIam:
     def respond(self, operation: str, params: Mapping[str, Any]) -> Any:
         self.calls[operation] += 1
         if operation in self.denied:
-            raise ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, operation)
+            raise build_client_error("AccessDenied", operation, message="no")
         name = params.get("RoleName", "")
         return {
             "ListRoles": {"Roles": [self.role(name) for name in NAMES]},

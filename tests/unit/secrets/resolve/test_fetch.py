@@ -6,7 +6,6 @@ from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.secrets.resolve.fetch import (
     ResolvedReference,
@@ -15,6 +14,7 @@ from driftwarden.secrets.resolve.fetch import (
     fetch_secrets,
     list_earlier_versions,
 )
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.tables import table
 
 SECRET = SecretSource("secretsmanager", "eu-west-1", "db")
@@ -81,7 +81,7 @@ def test_parameter_without_a_value_is_unresolved() -> None:
     },
 )
 def test_failed_read_gives_advice(source: SecretSource, code: str, message: str, advice: str) -> None:
-    fail = Mock(side_effect=ClientError({"Error": {"Code": code, "Message": message}}, "Get"))
+    fail = Mock(side_effect=build_client_error(code, "Get", message=message))
     result = fetch_secrets(wrap(Mock(get_parameter=fail, get_secret_value=fail)), (source,))[source]
     assert isinstance(result, UnresolvedReference)
     assert advice in result.reason

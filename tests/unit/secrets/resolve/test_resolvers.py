@@ -19,6 +19,7 @@ from driftwarden.core.model import NotComparedCause, ResourceState, StackState
 from driftwarden.secrets import LiveResolver, resolve_baseline
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
 from tests.support.cli.runner import use_fake_credentials
+from tests.support.memory.memory_aws import build_client_error
 
 MakeRecord = Callable[..., ResourceState]
 MakeState = Callable[..., StackState]
@@ -231,7 +232,7 @@ class FakeSecretsClient:
 
 
 def build_error(code: str) -> ClientError:
-    return ClientError({"Error": {"Code": code, "Message": "canary-in-message"}}, "Operation")
+    return build_client_error(code, "Operation", message="canary-in-message")
 
 
 def test_each_secret_is_fetched_once_for_all_records_keys_and_threads(

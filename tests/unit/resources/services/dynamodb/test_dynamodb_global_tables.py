@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.resources.responses import ResourceReader, StubResponses
 
 NAME = "orders"
@@ -184,7 +184,7 @@ def test_remote_replica_not_found_is_not_deletion(table: Any, read: ResourceRead
     described = table["dynamodb:DescribeTable"]
     table["dynamodb:DescribeTable"] = [
         described,
-        ClientError({"Error": {"Code": "ResourceNotFoundException", "Message": "no"}}, "DescribeTable"),
+        build_client_error("ResourceNotFoundException", "DescribeTable", message="no"),
     ]
     assert isinstance(
         read(TABLE, NAME, build_replica_template(REMOTE_REGION, TableClass="STANDARD")), ReadFailure

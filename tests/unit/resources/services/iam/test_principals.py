@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.resources.responses import (
     ResourceReader,
     StubResponses,
@@ -98,7 +98,7 @@ def test_denied_call_makes_role_unreadable_and_names_action(
 def test_one_denied_policy_makes_role_unreadable(role: StubResponses, read: ResourceReader) -> None:
     def respond(params: dict[str, Any]) -> Any:
         if params["PolicyName"] == "b":
-            return ClientError({"Error": {"Code": "AccessDenied"}}, "GetRolePolicy")
+            return build_client_error("AccessDenied", "GetRolePolicy")
         return {"RoleName": "app", **build_policy(params["PolicyName"])}
 
     role["iam:ListRolePolicies"] = {"PolicyNames": ["a", "b", "c"]}

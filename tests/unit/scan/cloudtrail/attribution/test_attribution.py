@@ -9,7 +9,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError, EndpointConnectionError
+from botocore.exceptions import EndpointConnectionError
 from botocore.session import get_session
 
 from driftwarden.core.redacted import NO_PATH
@@ -19,6 +19,7 @@ from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, REQUEST_INTERVAL_SECONDS
 from driftwarden.scan.cloudtrail.event_sources import get_event_region, get_event_source
 from driftwarden.scan.cloudtrail.marks import RegionMarks
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.scan.fake_cloudtrail import ACCOUNT, DENIED, NOW, QUEUE, TIMEOUT, URL, FakeCloudTrail
 
 SINCE = "2026-03-01T01:02:00Z"
@@ -329,7 +330,7 @@ class TestLookup:
     @pytest.mark.parametrize(
         ("error", "advice"),
         [
-            (ClientError({"Error": {"Code": "ThrottlingException"}}, "LookupEvents"), "try again later"),
+            (build_client_error("ThrottlingException", "LookupEvents"), "try again later"),
             (DENIED, "allow cloudtrail:LookupEvents"),
             (EndpointConnectionError(endpoint_url="https://cloudtrail"), "EndpointConnectionError"),
         ],
