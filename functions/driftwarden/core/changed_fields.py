@@ -59,6 +59,13 @@ class FieldPosition(NamedTuple):
         """Return the position of a part of this field."""
         return FieldPosition((*self.expected, expected), (*self.live, live), kind)
 
+    @property
+    def element(self) -> FieldPosition:
+        """The position of the innermost list element around this field, or else of the whole value."""
+        depths = (depth for depth, step in enumerate(self.live[:-1], 1) if isinstance(step, int))
+        depth = max(depths, default=0)
+        return FieldPosition(self.expected[:depth], self.live[:depth])
+
 
 WHOLE_VALUE: Final = FieldPosition()
 
@@ -115,6 +122,49 @@ def get_member(container: Any, step: str | int) -> Any:
     return ABSENT
 
 
+def narrow_to_element(
+    expected: Any, live: Any, positions: Sequence[FieldPosition]
+) -> tuple[Any, Any, list[FieldPosition]]:
+    """Return both values with only the element that has these fields, and the fields' new positions.
+
+    For `Rules[1].Days`, the value `{"Id": "x", "Rules": [a, b, c]}` becomes `{"Id": "x", "Rules": [b]}`.
+    """
+    element = positions[0].element
+
+    def reset_indexes(path: Path) -> Path:
+        steps = list(path)
+        for depth, step in enumerate(element.live):
+            if isinstance(step, int):
+                steps[depth] = 0
+        return tuple(steps)
+
+    narrowed = [
+        item._replace(expected=reset_indexes(item.expected), live=reset_indexes(item.live))
+        for item in positions
+    ]
+    return _narrow(expected, element.expected), _narrow(live, element.live), narrowed
+
+
+def _narrow(value: Any, path: Path) -> Any:
+    """Keep the part at a path. Keep the scalars beside it too, because one of them may be its name."""
+    if not path:
+        return value
+    step = path[0]
+    container = open_value(value, step)
+    part = _narrow(get_member(container, step), path[1:])
+    if isinstance(step, int):
+        return _close_value([part], value, container)
+    scalars = {key: item for key, item in container.items() if not isinstance(item, Mapping | list)}
+    return _close_value({**scalars, step: part}, value, container)
+
+
+def _close_value(content: Any, original: Any, opened: Any) -> Any:
+    """Return new content as a JSON text, if `open_value` parsed `original` to get `opened`."""
+    if isinstance(original, str) and opened != [original]:
+        return json.dumps(content, default=lambda _unknown: "***")
+    return content
+
+
 def undo_fields(expected: Any, live: Any, positions: Iterable[FieldPosition]) -> Any:
     """Return the live value without these changes. It keeps what AWS filled in or respelled."""
     return _undo(expected, live, list(positions), 0)
@@ -137,9 +187,7 @@ def _undo(expected: Any, live: Any, positions: Sequence[FieldPosition], depth: i
         restored = _undo_members(old, new, inner, depth)
     else:
         return expected
-    if isinstance(live, str) and new != [live]:
-        return json.dumps(restored, default=lambda _unknown: "***")
-    return restored
+    return _close_value(restored, live, new)
 
 
 def _undo_members(old: Any, new: Mapping[Any, Any], positions: Sequence[FieldPosition], depth: int) -> Any:

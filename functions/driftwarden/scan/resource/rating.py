@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from driftwarden.compare.canonical.policy import has_statements
 from driftwarden.compare.changed_fields import find_unequal_fields
-from driftwarden.core.changed_fields import NO_INDEX, FieldKind, FieldPosition, undo_fields
+from driftwarden.core.changed_fields import FieldKind, FieldPosition, narrow_to_element, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.grouping import group_by
@@ -29,7 +29,7 @@ _PLAINTEXT_CREDENTIAL: Final = Severity(
     level=SeverityLevel.HIGH, reason="a credential is stored in plaintext", rule="S-PLAINTEXT"
 )
 _MAX_GROUPS: Final = 16
-"""To sort more fields than this, they are rated in groups. Each rating reads the whole value."""
+"""How many groups of fields are rated within their whole value. Each such rating reads all of it."""
 
 
 def _align(difference: Difference, fields: Sequence[FieldPosition]) -> Difference:
@@ -48,6 +48,12 @@ def _align(difference: Difference, fields: Sequence[FieldPosition]) -> Differenc
     return replace(difference, expected=expected, parent=parent)
 
 
+def _isolate(difference: Difference, fields: Sequence[FieldPosition]) -> Difference:
+    """Like `_align` for the fields of one element, but without the other elements of its list."""
+    expected, live, positions = narrow_to_element(difference.expected, difference.live, fields)
+    return _align(replace(difference, expected=expected, live=live, parent=None), positions)
+
+
 def _list_edited(difference: Difference) -> list[FieldPosition]:
     """Return the fields without the ids that AWS generated, unless nothing else differs."""
     edited = [field for field in difference.fields if field.kind is not FieldKind.GENERATED]
@@ -58,17 +64,25 @@ def _list_certain(difference: Difference) -> list[FieldPosition]:
     return [field for field in _list_edited(difference) if field.kind is not FieldKind.UNCERTAIN]
 
 
-def _group_by_element(difference: Difference) -> list[list[FieldPosition]]:
-    """Return the fields of each edited element, if there are a few such elements.
+def _group_by_element(difference: Difference, fields: Sequence[FieldPosition]) -> list[list[FieldPosition]]:
+    """Return the fields of each edited element and those outside any, unless they are all in one group.
 
     The rules pool a list's values, so opposite edits of two elements without names would cancel out. That is
     right only for a policy, where an action can move from one statement to another.
     """
-    inner = [field for field in _list_certain(difference) if NO_INDEX not in (*field.expected, *field.live)]
-    groups = group_by(inner, lambda field: tuple(step for step in field.live[:-1] if isinstance(step, int)))
-    if not 1 < len(groups) <= _MAX_GROUPS or has_statements(difference.live):
+    groups = group_by(fields, lambda field: field.element)
+    is_one_sided = difference.expected is ABSENT or difference.live is ABSENT
+    if len(groups) <= 1 or is_one_sided or has_statements(difference.live):
         return []
     return list(groups.values())
+
+
+def _group_for_sorting(difference: Difference, fields: list[FieldPosition]) -> list[list[FieldPosition]]:
+    """Return each field alone. Of many, return those of each element, or else groups of equal size."""
+    if len(fields) > _MAX_GROUPS and (elements := _group_by_element(difference, fields)):
+        return elements
+    size = ceil(len(fields) / _MAX_GROUPS)
+    return [fields[start : start + size] for start in range(0, len(fields), size)]
 
 
 def _has_uncertain(difference: Difference) -> bool:
@@ -96,10 +110,9 @@ class DifferenceRater:
         certain = _list_certain(rated)
         if rated.expected is ABSENT or rated.live is ABSENT:
             certain = []  # An added policy is rated as a whole.
-        severities = [self._classify(result, _align(rated, certain))]
-        severities += (self._classify(result, _align(rated, group)) for group in _group_by_element(rated))
+        severities = [self._rate_fields(result, rated, certain)]
         if _has_uncertain(rated):
-            severities.append(self._classify(result, _align(rated, rated.fields)))
+            severities.append(self._rate_fields(result, rated, rated.fields))
         if difference.snapshot_change:
             severities.append(self.rate(result, difference.snapshot_change))
         return min(severities, key=lambda severity: severity.level.rank)
@@ -121,7 +134,7 @@ class DifferenceRater:
 
         fields = self._sort(result, replace(rated, severity=None), fields, severity.rule)
         if _has_uncertain(rated):
-            level = self._classify(result, _align(rated, _list_certain(rated))).level
+            level = self._rate_fields(result, rated, _list_certain(rated)).level
             fields = [
                 field
                 for field in fields
@@ -136,15 +149,34 @@ class DifferenceRater:
         self, result: ResourceScanResult, difference: Difference, fields: list[FieldPosition], rule: str
     ) -> list[FieldPosition]:
         """Rate and sort fields. Of many, only the most severe group is then sorted within itself."""
-        size = ceil(len(fields) / _MAX_GROUPS)
-        groups = [fields[start : start + size] for start in range(0, len(fields), size)]
-        ratings = [(self._classify(result, _align(difference, group)), group) for group in groups]
+        groups = _group_for_sorting(difference, fields)
+        ratings = list(zip(self._rate_groups(result, difference, groups), groups, strict=True))
         ratings.sort(key=lambda item: (item[0].level.rank, item[0].rule != rule))
         ranked = [field._replace(level=severity.level) for severity, group in ratings for field in group]
         first = ratings[0][1]
         if len(first) > 1:
             ranked[: len(first)] = self._sort(result, difference, first, rule)
         return ranked
+
+    def _rate_fields(
+        self, result: ResourceScanResult, difference: Difference, fields: Sequence[FieldPosition]
+    ) -> Severity:
+        """Return the highest severity of these fields together, and of those of each element alone."""
+        together = self._classify(result, _align(difference, fields))
+        by_element = self._rate_groups(result, difference, _group_by_element(difference, fields))
+        return min([together, *by_element], key=lambda severity: severity.level.rank)
+
+    def _rate_groups(
+        self, result: ResourceScanResult, difference: Difference, groups: list[list[FieldPosition]]
+    ) -> list[Severity]:
+        """Rate each group alone. If there are many, each must be the fields of one element.
+
+        Many are rated without the rest of their list, to keep the time linear. That can rate one higher, as
+        when it names an account that another element already had.
+        """
+        if len(groups) > _MAX_GROUPS:
+            return [self._classify(result, _isolate(difference, group)) for group in groups]
+        return [self._classify(result, _align(difference, group)) for group in groups]
 
     def _classify(self, result: ResourceScanResult, difference: Difference) -> Severity:
         record = result.record

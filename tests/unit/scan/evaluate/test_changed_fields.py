@@ -11,16 +11,18 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from driftwarden.compare.changed_fields import find_unequal_fields
-from driftwarden.core.changed_fields import undo_fields
+from driftwarden.compare.severity.classify import StackClassifier
+from driftwarden.core.changed_fields import narrow_to_element, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import Properties
+from driftwarden.core.model import Properties, Severity
 from driftwarden.reports.field_lines import describe_fields
 from driftwarden.reports.sentence import summarize_finding
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scan.snapshots import build_record
 
 BUCKET = "AWS::S3::Bucket"
+LAUNCH_TEMPLATE = "AWS::EC2::LaunchTemplate"
 LISTENER = "AWS::ElasticLoadBalancingV2::Listener"
 POLICY = "AWS::S3::BucketPolicy"
 BLUE = "arn:aws:elasticloadbalancing:us-east-1:111122223333:targetgroup/blue/1"
@@ -265,22 +267,63 @@ def test_undeclared_field_of_another_element_does_not_count() -> None:
     assert finding.severity.level == "low"
 
 
-def test_opposite_edits_of_two_elements_do_not_cancel_out() -> None:
-    def build(first: bool, second: bool) -> Properties:
-        disks = [
-            {"Ebs": {"Encrypted": flag, "VolumeSize": size, "Iops": size}}
-            for flag, size in ((first, 8), (second, 9))
-        ]
-        return {"LaunchTemplateData": {"BlockDeviceMappings": disks}}
-
-    declared = build(first=True, second=False)
-    levels = [
-        scan_edit(
-            "AWS::EC2::LaunchTemplate", declared, declared, build(first=False, second=second)
-        ).severity.level
-        for second in (False, True)
+def build_disks(*flags: bool) -> Properties:
+    disks = [
+        {"Ebs": {"Encrypted": flag, "VolumeSize": size, "Iops": size}} for size, flag in enumerate(flags, 8)
     ]
-    assert levels == ["high", "high"]
+    return {"LaunchTemplateData": {"BlockDeviceMappings": disks}}
+
+
+@pytest.mark.parametrize("count", [0, 1, 16])
+def test_opposite_edits_of_other_elements_do_not_cancel_out_a_harmful_one(count: int) -> None:
+    declared = build_disks(*[False] * count, True)
+    finding = scan_edit(LAUNCH_TEMPLATE, declared, declared, build_disks(*[True] * count, False))
+    assert finding.severity.level == "high"
+    assert list_lines(finding)[0].endswith(f"[{count}].Ebs.Encrypted: true -> false")
+
+
+def test_many_harmless_edits_stay_harmless() -> None:
+    declared = build_disks(*[False] * 17)
+    finding = scan_edit(LAUNCH_TEMPLATE, declared, declared, build_disks(*[True] * 17))
+    assert finding.severity.level == "low"
+
+
+def test_added_and_removed_elements_do_not_cancel_out_an_edit() -> None:
+    declared = build_disks(True, False)
+    edited = build_disks(False)
+    edited["LaunchTemplateData"]["BlockDeviceMappings"] += [
+        {"Ebs": {"Encrypted": True, "VolumeSize": size, "Iops": size}} for size in (10, 11)
+    ]
+    assert scan_edit(LAUNCH_TEMPLATE, declared, declared, edited).severity.level == "high"
+
+
+def test_rating_of_many_edited_elements_reads_each_only_a_few_times(monkeypatch: pytest.MonkeyPatch) -> None:
+    sizes = []
+    classify = StackClassifier.classify
+
+    def measure(classifier: StackClassifier, difference: Difference, *args: Any) -> Severity:
+        sizes.append(str(difference.live).count("Encrypted"))
+        return classify(classifier, difference, *args)
+
+    monkeypatch.setattr(StackClassifier, "classify", measure)
+    declared = build_disks(*[False] * 24)
+    resource = WatchedResource("cloudformation", build_record(declared, LAUNCH_TEMPLATE), declared)
+    resource.rate(build_disks(*[True] * 24))
+    assert 24 <= sum(sizes) <= 12 * 24
+
+
+def test_narrowed_json_text_stays_a_text_beside_its_name() -> None:
+    def build(*days: int) -> list[dict[str, Any]]:
+        rules = json.dumps(
+            {"Rules": [{"Name": f"rule{index}", "Days": item} for index, item in enumerate(days)]}
+        )
+        return [{"Name": "other"}, {"Name": "policy", "Value": rules, "Zones": ["a"]}]
+
+    expected = build(5, 6)
+    live = build(5, 7)
+    _, narrowed, (position,) = narrow_to_element(expected, live, find_unequal_fields(expected, live))
+    assert narrowed == [{"Name": "policy", "Value": '{"Rules": [{"Name": "rule1", "Days": 7}]}'}]
+    assert position.live == (0, "Value", "Rules", 0, "Days")
 
 
 def test_backups_that_are_kept_longer_are_not_high() -> None:
