@@ -69,12 +69,22 @@ def make_scanner(
 
 
 def make_record(
-    type_name: str, declared: Properties, observed: Properties | None = None, **fields: Any
+    type_name: str, declared: Properties | None = None, observed: Properties | None = None, **fields: Any
 ) -> ResourceState:
+    """Return the state of one resource, with the logical id `It` and the physical id `it`.
+
+    Args:
+        type_name: Such as `AWS::SQS::Queue` or `Custom::Seed`. `AWS::` may be omitted.
+        declared: The template's values.
+        observed: cdkd's capture.
+        **fields: Other ids, or other fields of `ResourceState`.
+    """
+    if type_name.count("::") < 2 and not type_name.startswith(("AWS::", "Custom::")):
+        type_name = f"AWS::{type_name}"
+    if declared is None:
+        declared = {}
     fields = {"logical_id": "It", "physical_id": "it", **fields}
-    return ResourceState(
-        resource_type=f"AWS::{type_name}", properties=declared, cdkd_capture=observed, **fields
-    )
+    return ResourceState(resource_type=type_name, properties=declared, cdkd_capture=observed, **fields)
 
 
 def scan_offline(

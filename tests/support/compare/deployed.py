@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare import ComparisonContext, ComparisonResult, compare
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.remediation.write.desired import build_desired
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
 from driftwarden.secrets import OfflineResolver, resolve_baseline
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
+
+Diff = Callable[..., ComparisonResult]
 
 
 @dataclass(frozen=True)

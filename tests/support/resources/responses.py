@@ -18,6 +18,7 @@ from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.memory.memory_aws import build_client_error
+from tests.support.scanners import make_record
 
 REGION = "eu-central-1"
 
@@ -107,31 +108,12 @@ def read(responses: StubResponses) -> ResourceReader:
         siblings: Mapping[str, ResourceState] | None = None,
         captured: bool = True,
     ) -> ReadResult:
-        record = make_record("Subject", resource_type, physical_id, properties)
+        record = make_record(resource_type, properties, logical_id="Subject", physical_id=physical_id)
         record = replace(record, cdkd_capture={} if captured else None)
         access = ReadAccess(region=REGION, clients=_CLIENTS, rate_limiter=RateLimiter())
         return read_resource(record, access, {"Subject": record, **(siblings or {})})
 
     return run
-
-
-def make_record(
-    logical_id: str,
-    resource_type: str,
-    physical_id: str,
-    properties: Mapping[str, Any] | None = None,
-    attributes: Mapping[str, Any] | None = None,
-    provisioned_by: str = "sdk",
-) -> ResourceState:
-    """Build the state of a resource."""
-    return ResourceState(
-        logical_id=logical_id,
-        resource_type=resource_type,
-        physical_id=physical_id,
-        properties=properties or {},
-        attributes=attributes or {},
-        provisioned_by=provisioned_by,
-    )
 
 
 def assert_live(result: ReadResult) -> dict[str, Any]:

@@ -124,16 +124,6 @@ def capture_failed_update(
     return requests
 
 
-def make_resource_state(resource_type: str, physical_id: str, **properties: Any) -> ResourceState:
-    """Build a minimal state entry."""
-    return ResourceState(
-        logical_id="Subject",
-        resource_type=resource_type,
-        physical_id=physical_id,
-        properties=properties,
-    )
-
-
 def get_request_field(requests: Requests, operation: str, path: str) -> Any:
     """Return the value at a dotted path in an operation's only request, or ABSENT."""
     (params,) = [params for name, params in requests if name == operation]

@@ -6,21 +6,15 @@ from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any
 
-from driftwarden.core.model import ResourceState
 from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
+from tests.support.scanners import make_record
 
 Stubs = tuple[Requests, dict[str, Any]]
-
-
-def make_record(kind: str, api: str, physical_id: str = "id") -> ResourceState:
-    return ResourceState(
-        logical_id="Subject", resource_type=kind, physical_id=physical_id, properties={}, provisioned_by=api
-    )
 
 
 def nest(path: str, value: Any) -> Any:
@@ -38,7 +32,9 @@ class UnsafeUpdate:
 
     def build(self, api: str) -> UpdateContext:
         access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
-        context = create_read_context(make_record(f"AWS::{self.kind}", api, self.physical_id), access, {})
+        context = create_read_context(
+            make_record(f"{self.kind}", physical_id=self.physical_id, provisioned_by=api), access, {}
+        )
         if api == "sdk":
             context.responses["main"] = self.main
         return UpdateContext(

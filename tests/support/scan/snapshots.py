@@ -43,6 +43,7 @@ from driftwarden.scan.snapshots.values.correct_values import hash_correct_values
 from driftwarden.scan.snapshots.values.deployments import describe_deployment
 from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values
 from driftwarden.secrets import OfflineResolver
+from tests.support.scanners import make_record
 
 QUEUE = "AWS::SQS::Queue"
 ROLE = "AWS::IAM::Role"
@@ -92,17 +93,14 @@ class MemoryScanner(ResourceScanner):
             return super().scan_resource(record, prefetched)
 
 
-def build_record(properties: Properties, kind: str = QUEUE, name: str = "It", **fields: Any) -> ResourceState:
-    """Return the state of a resource. UNKNOWN in `properties` is a value that could not be resolved."""
-    unknown = [path for path, leaf in iter_leaves(properties) if leaf is UNKNOWN]
-    record = ResourceState(
-        logical_id=name,
-        resource_type=kind,
-        physical_id=name.lower(),
-        properties=map_leaves(properties, lambda leaf: format_unknown("1") if leaf is UNKNOWN else leaf),
-        unknown_values=tuple(UnknownValue(path=path, reason="it is unknown") for path in unknown),
-    )
-    return replace(record, **fields)
+def make_record_with_unknowns(
+    type_name: str, declared: Properties, observed: Properties | None = None, **fields: Any
+) -> ResourceState:
+    """Like `make_record`, but each UNKNOWN in `declared` becomes a value that could not be resolved."""
+    paths = [path for path, leaf in iter_leaves(declared) if leaf is UNKNOWN]
+    properties = map_leaves(declared, lambda leaf: format_unknown("1") if leaf is UNKNOWN else leaf)
+    unknown_values = tuple(UnknownValue(path=path, reason="it is unknown") for path in paths)
+    return make_record(type_name, properties, observed, **{"unknown_values": unknown_values, **fields})
 
 
 class Scan:
@@ -125,7 +123,7 @@ class Scan:
         **state: Any,
     ) -> None:
         if not isinstance(record, ResourceState):
-            record = build_record(record)
+            record = make_record_with_unknowns(QUEUE, record)
         self.record = record
         self.hasher = hasher
         records = {item.logical_id: item for item in (record, *siblings)}

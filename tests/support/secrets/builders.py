@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterable, Mapping
-from typing import Any
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
@@ -34,11 +33,6 @@ class FakeResolver(OfflineResolver):
             self.redactor.add(resolution)
             return ResolvedReference(text=resolution)
         return resolution
-
-
-def build_record(properties: Any, observed: Any = None, **extra: Any) -> ResourceState:
-    fields = {"logical_id": "Subject", "resource_type": "AWS::Test::Thing", "physical_id": "subject", **extra}
-    return ResourceState(properties=properties, cdkd_capture=observed, **fields)
 
 
 def build_findings(

@@ -9,7 +9,8 @@ import pytest
 
 from driftwarden.compare import ComparisonContext, ComparisonResult, compare
 from driftwarden.core.model import ResourceState
-from tests.support.compare.records import Diff, build_record
+from tests.support.compare.deployed import Diff
+from tests.support.scanners import make_record
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
 
@@ -18,8 +19,9 @@ ACCOUNT, REGION = "111122223333", "eu-west-1"
 def make_sibling() -> Callable[..., ResourceState]:
     """Build another resource of the stack from a type name and `ResourceState` fields."""
 
-    def make(resource_type: str, **fields: Any) -> ResourceState:
-        return build_record("Neighbour", resource_type, **fields)
+    def make(resource_type: str, properties: Any = None, **fields: Any) -> ResourceState:
+        fields = {"logical_id": "Neighbour", "physical_id": "neighbour", **fields}
+        return make_record(resource_type, properties, **fields)
 
     return make
 
@@ -37,8 +39,8 @@ def diff() -> Diff:
         neighbours: tuple[ResourceState, ...] = (),
         physical_id: str = "subject",
     ) -> ComparisonResult:
-        subject = build_record(
-            "Subject", resource_type, properties=template, cdkd_capture=observed, physical_id=physical_id
+        subject = make_record(
+            resource_type, template, observed, logical_id="Subject", physical_id=physical_id
         )
         siblings = {f"N{number}": other for number, other in enumerate(neighbours)}
         context = ComparisonContext(

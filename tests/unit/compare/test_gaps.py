@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.compare.coverage import NOT_RETURNED_REASON, UNSUPPORTED_REASON, WRITE_ONLY_REASON, find_gaps
 from driftwarden.core.model import ResourceState
-from tests.support.compare.records import Diff
+from tests.support.compare.deployed import Diff
 
 
 def get_reasons(kind: str, declared: Any, live: Any, captured: Any = None) -> dict[tuple[Any, ...], str]:

@@ -7,14 +7,14 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonContext, compare
-from tests.support.compare.records import build_record
+from tests.support.scanners import make_record
 
 BLUE, GREEN = "arn:targetgroup/blue/1", "arn:targetgroup/green/2"
 PAIR = {
     "TargetGroupArn": BLUE,
     "AdvancedConfiguration": {"AlternateTargetGroupArn": GREEN, "ProductionListenerRule": "subject"},
 }
-SERVICE = build_record("Service", "AWS::ECS::Service", properties={"LoadBalancers": [PAIR]})
+SERVICE = make_record("ECS::Service", {"LoadBalancers": [PAIR]}, logical_id="Service", physical_id="service")
 TO_BLUE = {"Actions": [{"Type": "forward", "TargetGroupArn": BLUE}]}
 DATABASE = {"AllocatedStorage": "20", "MaxAllocatedStorage": 100}
 
@@ -42,7 +42,7 @@ def shift_traffic(green: int) -> dict[str, Any]:
 def test_only_a_change_that_a_deploy_resets_is_reported(
     type_name: str, declared: Any, live: Any, is_reset: bool
 ) -> None:
-    record = build_record("Subject", f"AWS::{type_name}", properties=declared, physical_id="subject")
+    record = make_record(type_name, declared, logical_id="Subject", physical_id="subject")
 
     def has_changes(*, reports_operation: bool) -> bool:
         siblings = {"Subject": record, "Service": SERVICE}

@@ -11,7 +11,7 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.resources.registry import find_parent_type
 from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
-from tests.support.compare.records import build_record
+from tests.support.scanners import make_record
 
 
 def call(service: str, action: str, **parameters: Any) -> dict[str, Any]:
@@ -216,10 +216,13 @@ def test_child_that_a_service_creates_is_declared_but_a_lookalike_is_not(
     names: str, properties: Any, child: Any, edit: Any
 ) -> None:
     parent, creator = (f"AWS::{name}" for name in names.split())
-    owner, spec = build_record("Owner", creator, properties=properties), find_parent_type(parent)
+    owner, spec = (
+        make_record(creator, properties, logical_id="Owner", physical_id="owner"),
+        find_parent_type(parent),
+    )
     stack = ComparisonContext(region=REGION, account_id=ACCOUNT, siblings={"Owner": owner})
     assert spec
-    owners = ChildMatcher(spec.children[0], build_record("App", parent), stack, REGION).find_declarations(
-        [child, child | edit]
-    )
+    owners = ChildMatcher(
+        spec.children[0], make_record(parent, logical_id="App", physical_id="app"), stack, REGION
+    ).find_declarations([child, child | edit])
     assert owners == [owner, None]

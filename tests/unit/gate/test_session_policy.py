@@ -17,19 +17,10 @@ from driftwarden.remediation.permissions.actions import list_write_actions
 from driftwarden.remediation.permissions.write_permissions import is_read_action, uses_cloud_control
 from driftwarden.resources.handler_actions import HANDLER_ACTIONS
 from driftwarden.resources.registry import list_types
+from tests.support.scanners import make_record
 from tests.support.tables import table
 
 SCOPE = ArnScope(partition="aws", region="eu-central-1", account="111122223333")
-
-
-def make_resource(resource_type: str, physical_id: str, **overrides: Any) -> ResourceState:
-    return ResourceState(
-        logical_id=overrides.pop("logical_id", "R"),
-        resource_type=f"AWS::{resource_type}",
-        physical_id=physical_id,
-        properties=overrides.pop("properties", {}),
-        **overrides,
-    )
 
 
 def get_granted_arns(resource: ResourceState, action: str) -> tuple[str, ...]:
@@ -40,50 +31,58 @@ def get_granted_arns(resource: ResourceState, action: str) -> tuple[str, ...]:
     ("resource", "action", "expected"),
     [
         (
-            make_resource("SQS::Queue", "https://sqs.eu-central-1.amazonaws.com/111122223333/orders"),
+            make_record(
+                "SQS::Queue", physical_id="https://sqs.eu-central-1.amazonaws.com/111122223333/orders"
+            ),
             "sqs:SetQueueAttributes",
             "arn:aws:sqs:eu-central-1:111122223333:orders",
         ),
-        (make_resource("S3::Bucket", "shop-files"), "s3:PutBucketVersioning", "arn:aws:s3:::shop-files"),
         (
-            make_resource("IAM::Role", "worker", properties={"Path": "/shop/"}),
+            make_record("S3::Bucket", physical_id="shop-files"),
+            "s3:PutBucketVersioning",
+            "arn:aws:s3:::shop-files",
+        ),
+        (
+            make_record("IAM::Role", {"Path": "/shop/"}, physical_id="worker"),
             "iam:UpdateAssumeRolePolicy",
             "arn:aws:iam::111122223333:role/shop/worker",
         ),
         (
-            make_resource(
-                "IAM::Role", "worker", attributes={"Arn": "arn:aws:iam::111122223333:role/deep/er/worker"}
+            make_record(
+                "IAM::Role",
+                physical_id="worker",
+                attributes={"Arn": "arn:aws:iam::111122223333:role/deep/er/worker"},
             ),
             "iam:PutRolePolicy",
             "arn:aws:iam::111122223333:role/deep/er/worker",
         ),
         (
-            make_resource("Lambda::Function", "work"),
+            make_record("Lambda::Function", physical_id="work"),
             "lambda:UpdateFunctionConfiguration",
             "arn:aws:lambda:eu-central-1:111122223333:function:work",
         ),
         (
-            make_resource("SSM::Parameter", "/shop/limit"),
+            make_record("SSM::Parameter", physical_id="/shop/limit"),
             "ssm:PutParameter",
             "arn:aws:ssm:eu-central-1:111122223333:parameter/shop/limit",
         ),
         (
-            make_resource("KMS::Alias", "alias/shop"),
+            make_record("KMS::Alias", physical_id="alias/shop"),
             "kms:UpdateAlias",
             "arn:aws:kms:eu-central-1:111122223333:alias/shop",
         ),
         (
-            make_resource("EC2::Subnet", "subnet-1", properties={"VpcId": "vpc-1"}),
+            make_record("EC2::Subnet", {"VpcId": "vpc-1"}, physical_id="subnet-1"),
             "ec2:CreateTags",
             "arn:aws:ec2:eu-central-1:111122223333:subnet/subnet-1",
         ),
         (
-            make_resource("EFS::MountTarget", "fsmt-1", properties={"FileSystemId": "fs-1"}),
+            make_record("EFS::MountTarget", {"FileSystemId": "fs-1"}, physical_id="fsmt-1"),
             "elasticfilesystem:ModifyMountTargetSecurityGroups",
             "arn:aws:elasticfilesystem:eu-central-1:111122223333:file-system/fs-1",
         ),
         (
-            make_resource("RDS::DBSubnetGroup", "nets"),
+            make_record("RDS::DBSubnetGroup", physical_id="nets"),
             "rds:AddTagsToResource",
             "arn:aws:rds:eu-central-1:111122223333:subgrp:nets",
         ),
@@ -95,9 +94,7 @@ def test_arn_is_derived_from_state(resource: ResourceState, action: str, expecte
 
 
 def test_inline_policy_is_limited_to_recorded_and_live_principals() -> None:
-    resource = make_resource(
-        "IAM::Policy", "rights", properties={"Roles": ["worker"]}, cdkd_capture={"Roles": ["other"]}
-    )
+    resource = make_record("IAM::Policy", {"Roles": ["worker"]}, {"Roles": ["other"]}, physical_id="rights")
     role = "arn:aws:iam::111122223333:role"
     assert get_granted_arns(resource, "iam:PutRolePolicy") == tuple(
         f"{role}/{name}" for name in ("*/other", "*/worker", "other", "worker")
@@ -108,27 +105,29 @@ def test_inline_policy_is_limited_to_recorded_and_live_principals() -> None:
 def test_arn_of_other_resource_is_not_granted() -> None:
     load_balancer = "arn:aws:elasticloadbalancing:eu-central-1:111122223333:loadbalancer/app/a/1"
     listener = "arn:aws:elasticloadbalancing:eu-central-1:111122223333:listener/app/a/1/2"
-    resource = make_resource(
-        "ElasticLoadBalancingV2::Listener", listener, attributes={"LoadBalancerArn": load_balancer}
+    resource = make_record(
+        "ElasticLoadBalancingV2::Listener",
+        physical_id=listener,
+        attributes={"LoadBalancerArn": load_balancer},
     )
     assert get_granted_arns(resource, "elasticloadbalancing:AddTags") == (listener,)
 
 
 @pytest.mark.parametrize("name", ["*", "a*b", "wh?t", "${aws:username}", "a:b", "a/b", "policy/x"])
 def test_a_name_cannot_widen_what_is_granted(name: str) -> None:
-    (granted,) = get_granted_arns(make_resource("S3::Bucket", name), "s3:PutBucketVersioning")
+    (granted,) = get_granted_arns(make_record("S3::Bucket", physical_id=name), "s3:PutBucketVersioning")
     bare = granted.replace("${*}", "").replace("${?}", "").replace("${$}", "")
     assert not set(bare) & set("*?$")
 
 
 def test_wildcard_arn_in_state_is_ignored() -> None:
-    resource = make_resource("SNS::Topic", "arn:aws:sns:eu-central-1:111122223333:*")
+    resource = make_record("SNS::Topic", physical_id="arn:aws:sns:eu-central-1:111122223333:*")
     assert get_granted_arns(resource, "sns:SetTopicAttributes") == ()
 
 
 def test_pass_role_is_limited_to_referenced_roles() -> None:
     role = "arn:aws:iam::111122223333:role/worker"
-    resource = make_resource("Lambda::Function", "work", properties={"Role": role})
+    resource = make_record("Lambda::Function", {"Role": role}, physical_id="work")
     assert build_grants(resource, SCOPE, ["iam:PassRole"])["iam:PassRole"] == (role,)
 
 
@@ -151,7 +150,7 @@ def test_policy_of_every_type_fits_limit(spec: Any, provisioned_by: Any) -> None
 def test_oversized_policy_is_rejected() -> None:
     extra = [f"service{n}:Update" for n in range(200)]
     with pytest.raises(UpdateFailed, match="the limit is 2048"):
-        build_session_policy(make_resource("Glue::Job", "job"), SCOPE, extra_actions=extra)
+        build_session_policy(make_record("Glue::Job", physical_id="job"), SCOPE, extra_actions=extra)
 
 
 def list_allowed(resource: ResourceState, extra_actions: list[str]) -> dict[str, Any]:
@@ -164,7 +163,7 @@ def list_allowed(resource: ResourceState, extra_actions: list[str]) -> dict[str,
 
 @table("prefix", {"reads": "ec2:Describe", "reads of IAM": "iam:Get", "writes": "ec2:Modify"})
 def test_shortening_keeps_the_actions_that_are_limited_to_the_resource(prefix: str) -> None:
-    resource = make_resource("S3::BucketPolicy", "files", properties={"Bucket": "files"})
+    resource = make_record("S3::BucketPolicy", {"Bucket": "files"}, physical_id="files")
     allowed = list_allowed(resource, [f"{prefix}X{number}" for number in range(200)])
     assert allowed[f"{prefix}*"] == "*"
     assert allowed["s3:PutBucketPolicy"] == "arn:aws:s3:::files"
@@ -172,7 +171,7 @@ def test_shortening_keeps_the_actions_that_are_limited_to_the_resource(prefix: s
 
 
 def test_limited_action_gets_no_prefix_even_if_its_arns_do_not_fit() -> None:
-    resource = make_resource("S3::BucketPolicy", "x" * 2048)
+    resource = make_record("S3::BucketPolicy", physical_id="x" * 2048)
     allowed = list_allowed(resource, [])
     assert "s3:PutBucketPolicy" in allowed
     assert "s3:Put*" not in allowed
@@ -180,11 +179,13 @@ def test_limited_action_gets_no_prefix_even_if_its_arns_do_not_fit() -> None:
 
 def test_writes_of_iam_are_never_shortened() -> None:
     with pytest.raises(UpdateFailed):
-        list_allowed(make_resource("SQS::Queue", "orders"), [f"iam:PutX{number}" for number in range(200)])
+        list_allowed(
+            make_record("SQS::Queue", physical_id="orders"), [f"iam:PutX{number}" for number in range(200)]
+        )
 
 
 def test_shortening_prefers_a_prefix_that_covers_no_limited_action() -> None:
-    resource = make_resource("S3::BucketPolicy", "files", properties={"Bucket": "files"})
+    resource = make_record("S3::BucketPolicy", {"Bucket": "files"}, physical_id="files")
     extra = ["s3:PutReplicationConfiguration", *(f"ec2:ModifyX{number}" for number in range(200))]
     assert "s3:Put*" not in list_allowed(resource, extra)
 
@@ -196,22 +197,30 @@ ROLE = "arn:aws:iam::111122223333:role/worker"
     "resource, action, arns",
     {
         "live role": (
-            make_resource("Lambda::Function", "f", cdkd_capture={"Role": ROLE}),
+            make_record("Lambda::Function", {}, {"Role": ROLE}, physical_id="f"),
             "iam:PassRole",
             (ROLE,),
         ),
         "roles of another resource": (
-            make_resource("ECS::Service", "web", properties={"Role": ROLE}),
+            make_record("ECS::Service", {"Role": ROLE}, physical_id="web"),
             "iam:PassRole",
             ("*",),
         ),
         "Cloud Control": (
-            make_resource("Athena::WorkGroup", "w", provisioned_by="cc-api"),
+            make_record("Athena::WorkGroup", physical_id="w", provisioned_by="cc-api"),
             "cloudformation:UpdateResource",
             ("*",),
         ),
-        "service API": (make_resource("SQS::Queue", "orders"), "cloudformation:UpdateResource", None),
-        "action without a target": (make_resource("IAM::Policy", "rights"), "iam:PutUserPolicy", None),
+        "service API": (
+            make_record("SQS::Queue", physical_id="orders"),
+            "cloudformation:UpdateResource",
+            None,
+        ),
+        "action without a target": (
+            make_record("IAM::Policy", physical_id="rights"),
+            "iam:PutUserPolicy",
+            None,
+        ),
     },
 )
 def test_indirect_actions(resource: ResourceState, action: str, arns: tuple[str, ...] | None) -> None:
@@ -219,7 +228,7 @@ def test_indirect_actions(resource: ResourceState, action: str, arns: tuple[str,
 
 
 def test_session_has_the_reads_with_which_a_service_validates_a_request() -> None:
-    grants = build_grants(make_resource("CloudFront::Distribution", "E1"), SCOPE)
+    grants = build_grants(make_record("CloudFront::Distribution", physical_id="E1"), SCOPE)
     assert {"cloudfront:GetVpcOrigin", "wafv2:GetWebACL"} <= grants.keys()
 
 
@@ -257,7 +266,7 @@ ENCRYPTED = {"KmsKeyArn": "arn:aws:kms:eu-central-1:111122223333:key/a"}
 def test_session_has_a_dependent_write_only_for_a_change_that_needs_it(
     kind: str, desired: dict[str, Any], live: dict[str, Any], action: str, is_granted: bool
 ) -> None:
-    grants = build_grants(make_resource(kind, "it", properties=desired, cdkd_capture=live), SCOPE)
+    grants = build_grants(make_record(kind, desired, live), SCOPE)
     assert (action in grants) is is_granted
 
 
@@ -268,11 +277,11 @@ def test_only_the_longest_list_of_arns_becomes_a_wildcard() -> None:
         "sqs:SetQueueAttributes": (queue,),
     }
     with patch("driftwarden.gate.iam.session_policy.build_grants", return_value=grants):
-        policy = json.loads(build_session_policy(make_resource("SQS::Queue", "orders"), SCOPE))
+        policy = json.loads(build_session_policy(make_record("SQS::Queue", physical_id="orders"), SCOPE))
     allowed = {statement["Action"]: statement["Resource"] for statement in policy["Statement"]}
     assert allowed == {"sqs:TagQueue": "*", "sqs:SetQueueAttributes": queue}
 
 
 def test_name_property_does_not_replace_the_physical_id_in_an_arn_without_a_kind() -> None:
-    grants = build_grants(make_resource("SQS::Queue", "orders", properties={"Name": "other"}), SCOPE)
+    grants = build_grants(make_record("SQS::Queue", {"Name": "other"}, physical_id="orders"), SCOPE)
     assert grants["sqs:SetQueueAttributes"] == ("arn:aws:sqs:eu-central-1:111122223333:orders",)

@@ -14,14 +14,15 @@ from driftwarden.core.model import ABSENT, Path
 from driftwarden.reports.field_lines import describe_fields, describe_undo, format_lines
 from driftwarden.secrets import Redactor, ResolvedBaseline
 from driftwarden.secrets.output.findings import build_finding, redact_again
-from tests.support.scan.snapshots import build_record
+from tests.support.scan.snapshots import QUEUE
+from tests.support.scanners import make_record
 
 TOPIC = "arn:aws:sns:us-east-1:111122223333:Shop-OrdersTopic1A2B3C4D-x7Kq9mP2vL5n"
 
 
 def redact(expected: Any, live: Any, path: Path = ("Value",)) -> Finding:
     difference = Difference(path=path, expected=expected, live=live)
-    return build_finding(difference, ResolvedBaseline(values={}), build_record({}))
+    return build_finding(difference, ResolvedBaseline(values={}), make_record(QUEUE))
 
 
 def describe(expected: Any, live: Any, path: Path = ("Value",)) -> list[str]:

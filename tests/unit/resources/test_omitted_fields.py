@@ -8,16 +8,17 @@ from typing import Any
 
 import pytest
 
-from tests.support.resources.responses import REGION, StubResponses, make_record
+from tests.support.resources.responses import REGION, StubResponses
 from tests.support.scan.captures import SOURCES
 from tests.support.scan.stubbed_resource import ACCOUNT, StubbedResource
+from tests.support.scanners import make_record
 
 both_sources = pytest.mark.parametrize("source", SOURCES)
 
 
 def watch(responses: StubResponses, source: str, kind: str, declared: Any, name: str) -> StubbedResource:
     """Return a resource after its first scan."""
-    resource = StubbedResource(responses, source, make_record("It", f"AWS::{kind}", name, declared))
+    resource = StubbedResource(responses, source, make_record(kind, declared, physical_id=name))
     assert resource.scan() == {}
     return resource
 
@@ -157,7 +158,7 @@ def test_parameter_that_cloud_control_omits_is_compared_with_its_live_value(
     listed = [{"ParameterName": "ssl", **default}, {"ParameterName": "other", "ParameterValue": "1"}]
     responses[f"{service.lower()}:Describe{kind}Parameters"] = {"Parameters": listed}
     declared = {"Parameters": returned.get("Parameters", {}) | {"ssl": 1}}
-    record = make_record("It", f"AWS::{service}::{kind}ParameterGroup", "tuned", declared)
+    record = make_record(f"{service}::{kind}ParameterGroup", declared, physical_id="tuned")
     resource = StubbedResource(responses, "cloudformation", replace(record, provisioned_by="cc-api"))
     assert list(resource.scan()) == ["Parameters.ssl"] * is_reset
     assert resource.resource.gaps == ()
@@ -197,7 +198,7 @@ def test_configuration_is_watched_only_for_a_group_of_the_cluster(
     group: dict[str, Any] = {"Id": "ig-1", "InstanceGroupType": role}
     responses["emr:DescribeCluster"] = {"Cluster": {"Id": "j-1"}}
     responses["emr:ListInstanceGroups"] = {"InstanceGroups": [group]}
-    record = make_record("It", "AWS::EMR::Cluster", "j-1", {"Instances": {}})
+    record = make_record("EMR::Cluster", {"Instances": {}}, physical_id="j-1")
     resource = StubbedResource(responses, "cloudformation", record)
     resource.scan()
     group["Configurations"] = [{"Classification": "hadoop-env"}]

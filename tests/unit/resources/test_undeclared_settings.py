@@ -16,9 +16,10 @@ from driftwarden.findings.health.coverage import encode_coverage, find_uncompare
 from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.resources.services.lambda_ import function
 from driftwarden.scan.resource.costly_reads import describe_omitted_reads
-from tests.support.resources.responses import REGION, StubResponses, make_record
+from tests.support.resources.responses import REGION, StubResponses
 from tests.support.scan.captures import SOURCES
 from tests.support.scan.stubbed_resource import ACCOUNT, StubbedResource
+from tests.support.scanners import make_record
 
 pytestmark = pytest.mark.slow
 
@@ -457,7 +458,7 @@ def watch(
 ) -> StubbedResource:
     physical_id, unedited = PARENTS[type_name]
     responses.update(unedited)
-    record = make_record("It", f"AWS::{type_name}", physical_id, DECLARED.get(type_name))
+    record = make_record(type_name, DECLARED.get(type_name), physical_id=physical_id)
     watched = StubbedResource(responses, source, record, siblings)
     assert watched.scan() == {}
     return watched
@@ -491,7 +492,7 @@ def test_each_optional_collection_has_an_edit() -> None:
 def test_what_another_resource_declares_is_quiet(responses: StubResponses, edit: Edit) -> None:
     assert edit.owner
     type_name, physical_id, properties = edit.owner
-    owner = make_record("Owner", f"AWS::{type_name}", physical_id, properties)
+    owner = make_record(type_name, properties, logical_id="Owner", physical_id=physical_id)
     watched = watch(responses, edit.type_name, "cloudformation", owner)
     responses[edit.operation] = edit.response
     assert watched.scan() == {}
@@ -602,7 +603,7 @@ def test_denied_read_of_a_declared_setting_makes_the_scan_incomplete(responses: 
     responses.update(PARENTS["S3::Bucket"][1])
     responses.add_error("s3:GetBucketAbac", "AccessDenied", status=403)
     watched = StubbedResource(
-        responses, "cloudformation", make_record("It", "AWS::S3::Bucket", "files", {"AbacStatus": "Enabled"})
+        responses, "cloudformation", make_record("S3::Bucket", {"AbacStatus": "Enabled"}, physical_id="files")
     )
     watched.scan()
     assert is_incomplete(watched.resource)
@@ -625,7 +626,7 @@ def test_user_data_is_never_shown_or_stored(responses: StubResponses, source: st
     responses.update(PARENTS["EC2::Instance"][1])
     responses[USER_DATA.operation] = attribute("UserData", script)
     # A launch template can supply the script, so the snapshot takes it as correct.
-    record = make_record("It", "AWS::EC2::Instance", "i-1", {"LaunchTemplate": {"Version": "1"}})
+    record = make_record("EC2::Instance", {"LaunchTemplate": {"Version": "1"}}, physical_id="i-1")
     watched = StubbedResource(responses, source, record)
     assert watched.scan() == {}
     assert script[:20] not in repr(watched.snapshot)

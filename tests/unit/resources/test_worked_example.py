@@ -7,7 +7,8 @@ from typing import Any, Final
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.types import ResourceType
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
+from tests.support.scanners import make_record
 
 ARN: Final = "arn:aws:ivs:eu-west-1:111122223333:channel/AbCdEfGh1234"
 CHANNEL_RESPONSE: Final[dict[str, Any]] = {
@@ -38,7 +39,7 @@ def test_example_revert_sends_only_drifted_fields(channel: ResourceType) -> None
         "GetChannel": {"channel": {**CHANNEL_RESPONSE, "latencyMode": "NORMAL", "tags": {"team": "web"}}}
     }
     desired = {"LatencyMode": "LOW", "Tags": TEMPLATE["Tags"]}
-    assert capture_writes(make_resource_state(channel.name, ARN), responses, desired) == [
+    assert capture_writes(make_record(channel.name, physical_id=ARN), responses, desired) == [
         ("UpdateChannel", {"arn": ARN, "latencyMode": "LOW"}),
         ("TagResource", {"resourceArn": ARN, "tags": {"team": "press"}}),
     ]

@@ -19,12 +19,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.secrets import ResolvedBaseline, build_finding, resolve_baseline
 from driftwarden.secrets.resolve.fetch import Resolution
-from tests.support.secrets.builders import FakeResolver, build_record, build_state
-
-
-@pytest.fixture
-def make_record() -> Callable[..., ResourceState]:
-    return build_record
+from tests.support.secrets.builders import FakeResolver, build_state
 
 
 @pytest.fixture

@@ -13,9 +13,10 @@ from hypothesis import strategies as st
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Path, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Path
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import Resolution, UnresolvedReference
+from tests.support.scanners import make_record
 from tests.support.secrets.builders import build_findings
 
 pytestmark = pytest.mark.slow
@@ -25,7 +26,6 @@ ROTATED = "zanary-rotated-8d7"
 PLAIN = "zanary-observed-5c3"
 TOKENS = tuple(f"{{{{resolve:secretsmanager:{name}}}}}" for name in ("one", "two", "three"))
 
-MakeRecord = Callable[..., ResourceState]
 Resolve = Callable[..., ResolvedBaseline]
 
 SECRET_LEAVES = st.one_of(
@@ -120,7 +120,6 @@ def dump_output(changes: tuple[Finding, ...], baseline: ResolvedBaseline) -> str
 @settings(max_examples=150, suppress_health_check=[HealthCheck.function_scoped_fixture], deadline=None)
 @given(bag=PROPERTY_MAPS, seed=st.integers(0, 10**6), observed=st.booleans())
 def test_no_placement_leaks(
-    make_record: MakeRecord,
     resolve_with: Resolve,
     leaks: Callable[[str, str], bool],
     resolvable: bool,
@@ -129,7 +128,7 @@ def test_no_placement_leaks(
     observed: bool,
 ) -> None:
     rng = random.Random(seed)  # noqa: S311 - a reproducible disturbance, not a key
-    record = make_record(bag, replace_with_plaintext(bag) if observed else None)
+    record = make_record("Test::Thing", bag, replace_with_plaintext(bag) if observed else None)
     refused = UnresolvedReference(cause=NotComparedCause.REFUSED, reason="refused")
     resolutions: dict[str, Resolution | str] = dict(
         zip(("one", "two", "three"), CURRENT if resolvable else [refused] * 3, strict=True)
@@ -155,10 +154,8 @@ def replace_with_plaintext(value: Any) -> Any:
 
 @settings(max_examples=60, suppress_health_check=[HealthCheck.function_scoped_fixture], deadline=None)
 @given(bag=PROPERTY_MAPS, place=st.sampled_from(["Note", "Policy", "Key"]))
-def test_an_untouched_resource_compares_equal(
-    make_record: MakeRecord, resolve_with: Resolve, bag: Any, place: str
-) -> None:
-    record = make_record({**bag, place: "x"})
+def test_an_untouched_resource_compares_equal(resolve_with: Resolve, bag: Any, place: str) -> None:
+    record = make_record("Test::Thing", {**bag, place: "x"})
     baseline = resolve_with(record, one=CURRENT[0], two=CURRENT[1], three=CURRENT[2])
     assert baseline.values == resolve_tokens({**bag, place: "x"})
 

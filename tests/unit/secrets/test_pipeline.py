@@ -8,9 +8,10 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.core.model import ABSENT, NotComparedCause, Path, ResourceState
+from driftwarden.core.model import ABSENT, NotComparedCause, Path
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import UnresolvedReference
+from tests.support.scanners import make_record
 from tests.support.secrets.builders import build_findings
 
 PW = "{{resolve:secretsmanager:pw}}"
@@ -23,14 +24,12 @@ CONTEXT = ComparisonContext(region="eu-west-1", account_id="111122223333", stack
 
 
 @pytest.fixture
-def report_changes(
-    make_record: Callable[..., ResourceState], resolve_with: Callable[..., ResolvedBaseline]
-) -> Report:
+def report_changes(resolve_with: Callable[..., ResolvedBaseline]) -> Report:
     """Return the masked (path, state, aws) changes between recorded and live properties."""
 
     def changes(recorded: Any, live: Any, **extra: Any) -> list[tuple[Path, Any, Any]]:
         resolutions = {name: extra.pop(name) for name in ("pw", "user") if name in extra}
-        record = make_record(recorded, recorded, **extra)
+        record = make_record("Test::Thing", recorded, recorded, **extra)
         baseline = resolve_with(record, **resolutions)
         result = build_findings(compare(record, baseline.values, live, CONTEXT).changes, baseline, record)
         return [(change.path, change.expected, change.live) for change in result]

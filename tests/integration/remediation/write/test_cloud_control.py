@@ -14,9 +14,10 @@ from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.schema import get_schema
 from tests.support.memory.memory_aws import build_client_error
-from tests.support.reverts.requests import Requests, capture_writes, make_resource_state, stub_update
+from tests.support.reverts.requests import Requests, capture_writes, stub_update
+from tests.support.scanners import make_record
 
-SOURCE = make_resource_state("AWS::AppSync::DataSource", "a1b2|orders")
+SOURCE = make_record("AppSync::DataSource", physical_id="a1b2|orders")
 SOURCE_ARN = "arn:aws:appsync:us-east-1:123456789012:apis/a1b2/datasources/orders"
 LIVE_SOURCE = {
     "dataSourceArn": SOURCE_ARN,
@@ -28,7 +29,7 @@ LIVE_SOURCE = {
         "authorizationConfig": {"authorizationType": "AWS_IAM"},
     },
 }
-SERVICE = make_resource_state("AWS::ServiceDiscovery::Service", "srv-1")
+SERVICE = make_record("ServiceDiscovery::Service", physical_id="srv-1")
 DONE = {"ProgressEvent": {"OperationStatus": "SUCCESS", "RequestToken": "t"}}
 
 
@@ -61,7 +62,7 @@ def test_uses_primary_identifier_instead_of_physical_id() -> None:
 
 
 def test_joins_composite_identifier_in_schema_order() -> None:
-    record = make_resource_state("AWS::Glue::Table", "sales|orders", DatabaseName="sales")
+    record = make_record("Glue::Table", {"DatabaseName": "sales"}, physical_id="sales|orders")
     table = {"Name": "orders", "DatabaseName": "sales", "CatalogId": "123456789012", "Description": "edited"}
     live_responses = {"GetTable": {"Table": table}, "UpdateResource": DONE}
     live_responses["GetResource"] = build_resource_response(
@@ -128,14 +129,16 @@ def test_unsupported_action_raises_not_supported() -> None:
 
 
 def test_write_only_input_is_sent_again() -> None:
-    record = make_resource_state(
-        "AWS::Glue::Connection",
-        "db",
-        CatalogId="123456789012",
-        ConnectionInput={
-            "Name": "db",
-            "AuthenticationConfiguration": {"AuthenticationType": "BASIC"},
+    record = make_record(
+        "Glue::Connection",
+        {
+            "CatalogId": "123456789012",
+            "ConnectionInput": {
+                "Name": "db",
+                "AuthenticationConfiguration": {"AuthenticationType": "BASIC"},
+            },
         },
+        physical_id="db",
     )
     live_responses = {
         "GetConnection": {"Connection": {"Name": "db", "Description": "edited"}},
@@ -151,7 +154,7 @@ def test_write_only_input_is_sent_again() -> None:
 
 
 def test_unknown_identifier_raises_not_supported() -> None:
-    record = make_resource_state("AWS::Glue::Table", "sales|orders")
+    record = make_record("Glue::Table", physical_id="sales|orders")
     live_responses = {"GetTable": {"Table": {"Name": "orders"}}, "UpdateResource": DONE}
     with pytest.raises(UpdateNotSupported, match="CatalogId"):
         capture_writes(record, live_responses, {"TableInput": {"Name": "orders", "Description": "all"}})

@@ -7,8 +7,9 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ABSENT, Outcome
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import Sandbox
+from tests.support.scanners import make_record
 
 
 @pytest.fixture
@@ -46,7 +47,7 @@ ASSOCIATED_ADDRESS = {
 
 
 def test_reassociates_baseline_instance() -> None:
-    record = make_resource_state("AWS::EC2::EIP", "192.0.2.7|eipalloc-1")
+    record = make_record("EC2::EIP", physical_id="192.0.2.7|eipalloc-1")
     live_responses = {"DescribeAddresses": {"Addresses": [ASSOCIATED_ADDRESS]}}
     assert capture_writes(record, live_responses, {"InstanceId": "i-2"}) == [
         ("AssociateAddress", {"AllocationId": "eipalloc-1", "InstanceId": "i-2"})
@@ -54,7 +55,7 @@ def test_reassociates_baseline_instance() -> None:
 
 
 def test_disassociates_when_baseline_has_no_instance() -> None:
-    record = make_resource_state("AWS::EC2::EIP", "192.0.2.7|eipalloc-1")
+    record = make_record("EC2::EIP", physical_id="192.0.2.7|eipalloc-1")
     live_responses = {"DescribeAddresses": {"Addresses": [ASSOCIATED_ADDRESS]}}
     assert capture_writes(record, live_responses, {"InstanceId": ABSENT}) == [
         ("DisassociateAddress", {"AssociationId": "eipassoc-1"})

@@ -14,8 +14,9 @@ from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.gaps import stub_operations
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
+from tests.support.scanners import make_record
 
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/gateway-logs"
 LOGS = f"arn:aws:logs:{REGION}:{ACCOUNT}:log-group:/shop"
@@ -124,11 +125,13 @@ def test_deployment_rollback_warns(stage: Api) -> None:
     assert any("rolled back" in text for text in step.warnings)
 
 
-STAGE = make_resource_state(
-    "AWS::ApiGateway::Stage",
-    "live",
-    RestApiId="a1",
-    MethodSettings=[SETTING, {"ResourcePath": "/a/b", "HttpMethod": "GET", "MetricsEnabled": False}],
+STAGE = make_record(
+    "ApiGateway::Stage",
+    {
+        "RestApiId": "a1",
+        "MethodSettings": [SETTING, {"ResourcePath": "/a/b", "HttpMethod": "GET", "MetricsEnabled": False}],
+    },
+    physical_id="live",
 )
 
 
@@ -291,7 +294,7 @@ def test_authorizer_change_sends_one_patch_operation(
     assert operations == [expected]
 
 
-AUTHORIZER = make_resource_state("AWS::ApiGateway::Authorizer", "z1", RestApiId="a1")
+AUTHORIZER = make_record("ApiGateway::Authorizer", {"RestApiId": "a1"}, physical_id="z1")
 
 
 def test_patches_user_pools_individually() -> None:
@@ -308,7 +311,7 @@ def test_unset_ttl_resets_to_default() -> None:
     assert operations == [build_replace_op("/authorizerResultTtlInSeconds", "300")]
 
 
-METHOD = make_resource_state("AWS::ApiGateway::Method", "a1|r1|GET")
+METHOD = make_record("ApiGateway::Method", physical_id="a1|r1|GET")
 INTEGRATION = {
     "type": "AWS_PROXY",
     "httpMethod": "POST",
@@ -369,14 +372,14 @@ def test_plan_refuses_an_unpatchable_integration_change(desired: dict[str, Any])
 
 
 def test_lambda_authorizer_gets_its_type_back() -> None:
-    authorizer = make_resource_state("AWS::ApiGateway::Authorizer", "a", RestApiId="api")
+    authorizer = make_record("ApiGateway::Authorizer", {"RestApiId": "api"}, physical_id="a")
     responses = {"GetAuthorizer": {"id": "a", "name": "tokens", "type": "REQUEST"}}
     ((_, request),) = capture_writes(authorizer, responses, {"Type": "TOKEN"})
     assert request["patchOperations"] == [{"op": "replace", "path": "/type", "value": "TOKEN"}]
 
 
 def test_added_method_settings_are_removed() -> None:
-    stage = make_resource_state("AWS::ApiGateway::Stage", "prod", RestApiId="api")
+    stage = make_record("ApiGateway::Stage", {"RestApiId": "api"}, physical_id="prod")
     settings = {"*/*": {"dataTraceEnabled": True}, "~1orders/GET": {"cachingEnabled": True}}
     responses = {"GetStage": {"stageName": "prod", "methodSettings": settings}}
     ((_, request),) = capture_writes(stage, responses, {"MethodSettings": ABSENT})
@@ -395,7 +398,10 @@ def test_immutable_properties_are_not_sent(
     kind: str, physical_id: str, responses: dict[str, Any], field: str
 ) -> None:
     assert (
-        capture_writes(make_resource_state(kind, physical_id, RestApiId="a1"), responses, {field: "x"}) == []
+        capture_writes(
+            make_record(kind, {"RestApiId": "a1"}, physical_id=physical_id), responses, {field: "x"}
+        )
+        == []
     )
 
 
@@ -426,7 +432,7 @@ def test_tags_stage_by_arn() -> None:
     live_responses = {
         "GetStage": {"stageName": "prod", "deploymentId": "d1", "tags": {"team": "api", "by": "hand"}}
     }
-    stage = make_resource_state("AWS::ApiGateway::Stage", "prod", RestApiId="a1")
+    stage = make_record("ApiGateway::Stage", {"RestApiId": "a1"}, physical_id="prod")
     arn = "arn:aws:apigateway:us-east-1::/restapis/a1/stages/prod"
     assert capture_writes(stage, live_responses, {"Tags": [{"Key": "team", "Value": "web"}]}) == [
         ("UntagResource", {"resourceArn": arn, "tagKeys": ["by"]}),
@@ -436,7 +442,7 @@ def test_tags_stage_by_arn() -> None:
 
 def test_patches_integration_in_template_format() -> None:
     declared = {"Type": "AWS_PROXY", "IntegrationHttpMethod": "POST", "Uri": URI, "TimeoutInMillis": 29000}
-    record = make_resource_state("AWS::ApiGateway::Method", "a1|r1|GET", Integration=declared)
+    record = make_record("ApiGateway::Method", {"Integration": declared}, physical_id="a1|r1|GET")
     live_responses = build_method_responses(
         authorizationType="NONE", methodIntegration={**INTEGRATION, "uri": f"{URI}-hand"}
     )

@@ -11,8 +11,9 @@ import pytest
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.gaps import stub_operations
-from tests.support.reverts.requests import capture_failed_update, capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_failed_update, capture_writes
 from tests.support.reverts.sandbox import REGION, Sandbox
+from tests.support.scanners import make_record
 
 Calls = list[tuple[str, dict[str, Any]]]
 
@@ -114,7 +115,7 @@ def test_sends_only_tag_difference(api: Api, edit: Callable[[Any, str], object],
     assert [(name, params["ResourceArn"]) for name, params in calls] == [(written, arn)]
 
 
-API = make_resource_state("AWS::ApiGatewayV2::Api", "a1")
+API = make_record("ApiGatewayV2::Api", physical_id="a1")
 
 
 def test_empty_baseline_deletes_cors() -> None:
@@ -180,7 +181,7 @@ def test_deletes_extra_route_settings_first(stage: Api) -> None:
     assert calls[0] == ("DeleteRouteSettings", {"ApiId": stage.id, "StageName": "live", "RouteKey": "GET /b"})
 
 
-STAGE = make_resource_state("AWS::ApiGatewayV2::Stage", "live", ApiId="a1", DeploymentId="d1")
+STAGE = make_record("ApiGatewayV2::Stage", {"ApiId": "a1", "DeploymentId": "d1"}, physical_id="live")
 STAGE_ID_PARAMS = {"ApiId": "a1", "StageName": "live"}
 
 
@@ -264,7 +265,7 @@ def test_restores_route_authorization(route: tuple[Api, str]) -> None:
     assert params["AuthorizerId"]
 
 
-ROUTE = make_resource_state("AWS::ApiGatewayV2::Route", "r1", ApiId="a1")
+ROUTE = make_record("ApiGatewayV2::Route", {"ApiId": "a1"}, physical_id="r1")
 JWT_ROUTE = {
     "RouteId": "r1",
     "RouteKey": "GET /",
@@ -388,7 +389,7 @@ def test_integration_revert_sends_only_drifted_field(api: Api, edited: dict[str,
     assert (operation, set(params)) == ("UpdateIntegration", {*id_params, "IntegrationType", *edited})
 
 
-INTEGRATION = make_resource_state("AWS::ApiGatewayV2::Integration", "i1", ApiId="a1")
+INTEGRATION = make_record("ApiGatewayV2::Integration", {"ApiId": "a1"}, physical_id="i1")
 
 
 def test_extra_integration_parameters_are_sent_empty() -> None:

@@ -5,9 +5,10 @@ from __future__ import annotations
 from io import BytesIO
 from typing import Any
 
-from tests.support.reverts.requests import capture_failed_update, capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_failed_update, capture_writes
+from tests.support.scanners import make_record
 
-API = make_resource_state("AWS::AppSync::GraphQLApi", "a1b2")
+API = make_record("AppSync::GraphQLApi", physical_id="a1b2")
 ARN = "arn:aws:appsync:us-east-1:123456789012:apis/abcdefghijklmnopqrstuvwxyz"
 LOGS = {"fieldLogLevel": "ALL", "cloudWatchLogsRoleArn": "arn:of:a:role"}
 
@@ -65,7 +66,7 @@ def test_removes_undeclared_log_config_by_omission() -> None:
     assert "logConfig" not in params
 
 
-SCHEMA = make_resource_state("AWS::AppSync::GraphQLSchema", "a1b2")
+SCHEMA = make_record("AppSync::GraphQLSchema", physical_id="a1b2")
 DEFINITION = "type Query {\n  item: String\n}"
 
 

@@ -9,8 +9,9 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
+from tests.support.scanners import make_record
 
 ID_PARAMS = {"AutoScalingGroupName": "web"}
 TYPE = "AWS::AutoScaling::AutoScalingGroup"
@@ -198,7 +199,7 @@ def test_sends_only_hook_difference(group: Group, kind: str) -> None:
 
 
 def stub_group(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
-    return make_resource_state(TYPE, "web"), {
+    return make_record(TYPE, physical_id="web"), {
         "DescribeAutoScalingGroups": {"AutoScalingGroups": [{**ID_PARAMS, **fields}]}
     }
 

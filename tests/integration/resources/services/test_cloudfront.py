@@ -10,9 +10,9 @@ import pytest
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.services.cloudfront.config import convert_to_template
-from tests.support.reverts.requests import capture_writes, make_resource_state, stub_update
+from tests.support.reverts.requests import capture_writes, stub_update
 from tests.support.reverts.sandbox import Sandbox
-from tests.support.scanners import scan_offline
+from tests.support.scanners import make_record, scan_offline
 
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 POLICY, OTHER_POLICY = "658327ea-f89d-4fab-a63d-7e88639e58f6", "4135ea2d-6df8-44a3-9df3-4b5a84be39ad"
@@ -154,7 +154,7 @@ def capture_sent_config(live: dict[str, Any], desired: dict[str, Any]) -> dict[s
     spec = find_service_reader("AWS::CloudFront::Distribution")
     assert spec is not None
     source = spec.properties["DistributionConfig"]
-    record = make_resource_state("AWS::CloudFront::Distribution", "E123")
+    record = make_record("CloudFront::Distribution", physical_id="E123")
     requests = capture_writes(
         record, build_responses(live), {"DistributionConfig": source.convert(live) | desired}
     )
@@ -195,7 +195,7 @@ def test_logging_is_enabled_exactly_if_it_has_a_bucket(live: Any, desired: Any, 
 
 
 def test_removed_logging_is_switched_off_and_not_omitted() -> None:
-    record = make_resource_state("AWS::CloudFront::Distribution", "E123")
+    record = make_record("CloudFront::Distribution", physical_id="E123")
     desired = convert_to_template(build_config())
     del desired["Logging"]
     responses = build_responses(build_config() | {"Logging": LOGS})
@@ -212,7 +212,7 @@ def test_default_certificate_replaces_a_removed_one() -> None:
 def test_empty_lists_are_not_undeclared_values_without_a_capture() -> None:
     empty = dict.fromkeys(("Aliases", "CacheBehaviors", "CustomErrorResponses", "OriginGroups"), wrap_items())
     template = {"DistributionConfig": {"Enabled": True}}
-    record = make_resource_state("AWS::CloudFront::Distribution", "E123", **template)
+    record = make_record("CloudFront::Distribution", template, physical_id="E123")
     with stub_update(record, build_responses({"Enabled": True, **empty}), {}) as (update, _):
         live = dict(update.live)
     assert live["DistributionConfig"]["OriginGroups"] == {"Quantity": 0}
@@ -261,7 +261,7 @@ def test_refuses_to_remove_web_acl(distribution: Distribution) -> None:
 def test_reverts_identity_comment() -> None:
     field = "CloudFrontOriginAccessIdentityConfig"
     result = {"CallerReference": "once", "Comment": "mine"}
-    record = make_resource_state("AWS::CloudFront::CloudFrontOriginAccessIdentity", "E1")
+    record = make_record("CloudFront::CloudFrontOriginAccessIdentity", physical_id="E1")
     found = {"ETag": "V1", "CloudFrontOriginAccessIdentity": {"Id": "E1", field: result | {"Comment": "x"}}}
     requests = capture_writes(
         record, {"GetCloudFrontOriginAccessIdentity": found}, {field: {"Comment": "mine"}}
@@ -303,7 +303,7 @@ def test_undeclared_root_object_and_headers_policy_are_removed() -> None:
     config["DefaultCacheBehavior"]["ResponseHeadersPolicyId"] = OTHER_POLICY
 
     ((_, request),) = capture_writes(
-        make_resource_state("AWS::CloudFront::Distribution", "E1", DistributionConfig=desired),
+        make_record("CloudFront::Distribution", {"DistributionConfig": desired}, physical_id="E1"),
         {"GetDistributionConfig": {"DistributionConfig": config, "ETag": "1"}},
         {"DistributionConfig": desired},
     )

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
+from tests.support.scanners import make_record
 
-TRAIL = make_resource_state("AWS::CloudTrail::Trail", "audit")
+TRAIL = make_record("CloudTrail::Trail", physical_id="audit")
 ARN = "arn:aws:cloudtrail:us-east-1:123456789012:trail/audit"
 
 

@@ -14,8 +14,9 @@ from driftwarden.remediation.write.declarations import get_written_properties
 from driftwarden.resources.services.cloudwatch import ALARM
 from driftwarden.scan.settings import ScanSettings
 from scripts.generate.service_models import get_operation_model
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
+from tests.support.scanners import make_record
 
 TOPIC = f"arn:aws:sns:{REGION}:{ACCOUNT}:pages"
 ONE_METRIC: dict[str, Any] = {
@@ -120,7 +121,7 @@ def test_sends_only_tag_difference(alarm: Alarm, edit: Callable[[Alarm], object]
     assert [name for name, _ in alarm.assert_round_trip(lambda: edit(alarm), "Tags")] == [written]
 
 
-RECORD = make_resource_state("AWS::CloudWatch::Alarm", "errors")
+RECORD = make_record("CloudWatch::Alarm", physical_id="errors")
 ARN = f"arn:aws:cloudwatch:{REGION}:{ACCOUNT}:alarm:errors"
 
 
@@ -171,7 +172,7 @@ def test_refuses_target_tracking_alarm() -> None:
     name = "TargetTracking-service/shop-AlarmHigh-1"
     with pytest.raises(UpdateFailed, match="target tracking"):
         capture_writes(
-            make_resource_state("AWS::CloudWatch::Alarm", name),
+            make_record("CloudWatch::Alarm", physical_id=name),
             build_alarm_responses(**ALARM_FIELDS),
             {"Threshold": 2},
         )

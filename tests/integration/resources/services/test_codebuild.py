@@ -10,7 +10,8 @@ from driftwarden.core.model import ABSENT
 from driftwarden.remediation.write.declarations import find_unwritable_reason
 from driftwarden.resources.services.codebuild import PROJECT
 from driftwarden.resources.spec.warnings import RevertWarning
-from tests.support.reverts.requests import Requests, capture_writes, get_request_field, make_resource_state
+from tests.support.reverts.requests import Requests, capture_writes, get_request_field
+from tests.support.scanners import make_record
 
 ARN = "arn:aws:codebuild:us-east-1:123456789012:project/shop"
 CONNECTION = {"type": "CODECONNECTIONS", "resource": "arn:aws:codeconnections:us-east-1:123456789012:c/1"}
@@ -24,7 +25,7 @@ def capture_project_requests(
     desired: dict[str, Any], declared: dict[str, Any] | None = None, **live: Any
 ) -> Requests:
     project = {"name": "shop", "arn": ARN, "tags": [*TAGS, {"key": "aws:x", "value": "y"}], **live}
-    record = make_resource_state("AWS::CodeBuild::Project", "shop", **(declared or {}))
+    record = make_record("CodeBuild::Project", declared, physical_id="shop")
     return capture_writes(record, {"BatchGetProjects": {"projects": [project]}}, desired)
 
 

@@ -15,8 +15,9 @@ from driftwarden.resources.services.cognito.user_pool import USER_POOL
 from driftwarden.scan.settings import ScanSettings
 from scripts.generate.service_models import get_operation_model
 from tests.support.reverts.gaps import stub_operations
-from tests.support.reverts.requests import capture_failed_update, capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_failed_update, capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
+from tests.support.scanners import make_record
 
 TRIGGER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:welcome"
 POOL_FIELDS: dict[str, Any] = {
@@ -135,7 +136,7 @@ def test_disabling_deletion_protection_warns(pool: Pool) -> None:
     assert any("deletion protection is disabled" in text for text in step.warnings)
 
 
-RECORD = make_resource_state("AWS::Cognito::UserPool", "us-east-1_1")
+RECORD = make_record("Cognito::UserPool", physical_id="us-east-1_1")
 
 
 def build_pool_responses(mfa: dict[str, Any] | None = None, **fields: Any) -> dict[str, Any]:

@@ -8,8 +8,9 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import Sandbox
+from tests.support.scanners import make_record
 
 INSTANCE = {"DBInstanceIdentifier": "graph"}
 CLUSTER = {"DBClusterIdentifier": "graph"}
@@ -24,13 +25,13 @@ each_service = pytest.mark.parametrize("service", ["DocDB", "Neptune"])
 
 def stub_instance(service: str, **fields: Any) -> tuple[ResourceState, dict[str, Any]]:
     result = {**INSTANCE, "DBInstanceArn": ARNS["DBInstance"], "DBInstanceStatus": "available", **fields}
-    record = make_resource_state(f"AWS::{service}::DBInstance", "graph")
+    record = make_record(f"{service}::DBInstance", physical_id="graph")
     return record, {"DescribeDBInstances": {"DBInstances": [result]}}
 
 
 def stub_cluster(service: str, **fields: Any) -> tuple[ResourceState, dict[str, Any]]:
     result = {**CLUSTER, "DBClusterArn": ARNS["DBCluster"], "Status": "available", **fields}
-    record = make_resource_state(f"AWS::{service}::DBCluster", "graph")
+    record = make_record(f"{service}::DBCluster", physical_id="graph")
     return record, {"DescribeDBClusters": {"DBClusters": [result]}}
 
 

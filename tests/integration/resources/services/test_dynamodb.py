@@ -12,8 +12,9 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.gaps import stub_operations
-from tests.support.reverts.requests import capture_failed_update, capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_failed_update, capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
+from tests.support.scanners import make_record
 
 Calls = list[tuple[str, dict[str, Any]]]
 
@@ -253,7 +254,7 @@ def test_reverts_index_capacity(table: Table) -> None:
     ]
 
 
-RECORD = make_resource_state("AWS::DynamoDB::Table", "orders", ProvisionedThroughput=UNITS)
+RECORD = make_record("DynamoDB::Table", {"ProvisionedThroughput": UNITS}, physical_id="orders")
 LIMITS = {"MaxReadRequestUnits": 10, "MaxWriteRequestUnits": 20}
 
 
@@ -347,7 +348,7 @@ def test_a_table_without_recorded_capacity_is_left_on_demand() -> None:
 
 def test_switch_to_provisioned_includes_indexes() -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
-    record = make_resource_state("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
+    record = make_record("DynamoDB::Table", {"GlobalSecondaryIndexes": [index]}, physical_id="orders")
     responses = build_table_responses(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
     requests = capture_writes(
         record, responses, {"ProvisionedThroughput": UNITS, "GlobalSecondaryIndexes": [index]}
@@ -366,7 +367,7 @@ def test_switch_to_provisioned_includes_indexes() -> None:
 
 def test_reverts_only_index_insights() -> None:
     index = {**BY_SHOP, "ContributorInsightsSpecification": {"Enabled": True, "Mode": "THROTTLED_KEYS"}}
-    record = make_resource_state("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
+    record = make_record("DynamoDB::Table", {"GlobalSecondaryIndexes": [index]}, physical_id="orders")
     disabled = {"DescribeContributorInsights": {"ContributorInsightsStatus": "DISABLED"}}
     responses = {**build_table_responses(GlobalSecondaryIndexes=[BY_SHOP]), **disabled}
     assert capture_writes(record, responses, {"GlobalSecondaryIndexes": [index]}) == [
@@ -407,7 +408,7 @@ def test_keeps_scaled_capacity_and_reverts_the_rest() -> None:
 
 def test_keeps_scaled_index_capacity() -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
-    record = make_resource_state("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
+    record = make_record("DynamoDB::Table", {"GlobalSecondaryIndexes": [index]}, physical_id="orders")
     targets = {"DescribeScalableTargets": {"ScalableTargets": [{"ResourceId": "table/orders/index/byShop"}]}}
     live_responses = build_table_responses(
         GlobalSecondaryIndexes=[{**index, "ProvisionedThroughput": MORE_UNITS}]

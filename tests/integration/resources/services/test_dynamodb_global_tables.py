@@ -11,13 +11,14 @@ from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.gaps import stub_operations
-from tests.support.reverts.requests import capture_failed_update, capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_failed_update, capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
+from tests.support.scanners import make_record
 
 ARN = f"arn:aws:dynamodb:{REGION}:{ACCOUNT}:table/orders"
 REMOTE_REGION = "eu-west-1"
 KEY = [{"AttributeName": "id", "KeyType": "HASH"}]
-RECORD = make_resource_state("AWS::DynamoDB::GlobalTable", "orders")
+RECORD = make_record("DynamoDB::GlobalTable", physical_id="orders")
 
 
 def build_table_responses(*regions: str, **fields: Any) -> dict[str, Any]:

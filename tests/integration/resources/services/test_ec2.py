@@ -10,8 +10,9 @@ import pytest
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.scan.settings import ScanSettings
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
+from tests.support.scanners import make_record
 
 Calls = list[tuple[str, dict[str, Any]]]
 
@@ -411,7 +412,7 @@ def test_sends_only_instance_tag_difference(network: Network, instance: str) -> 
 
 def stub_instance(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
     result = {"InstanceId": "i-1", "State": {"Name": "running"}, **fields}
-    record = make_resource_state("AWS::EC2::Instance", "i-1")
+    record = make_record("EC2::Instance", physical_id="i-1")
     return record, {"DescribeInstances": {"Reservations": [{"Instances": [result]}]}}
 
 

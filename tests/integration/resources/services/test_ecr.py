@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
+from tests.support.scanners import make_record
 
 ARN = f"arn:aws:ecr:us-east-1:{ACCOUNT}:repository/shop"
 ID_PARAMS = {"repositoryName": "shop"}
@@ -69,7 +70,7 @@ def test_reverts_tag_mutability(repository: Repository) -> None:
 
 
 def test_sends_filters_only_with_exclusion_mutability() -> None:
-    record = make_resource_state("AWS::ECR::Repository", "shop")
+    record = make_record("ECR::Repository", physical_id="shop")
     result = {
         "repositoryArn": ARN,
         "repositoryName": "shop",
@@ -120,7 +121,7 @@ def test_restores_deleted_lifecycle_policy(repository: Repository) -> None:
 
 
 def test_empty_baseline_deletes_lifecycle_policy() -> None:
-    record = make_resource_state("AWS::ECR::Repository", "shop")
+    record = make_record("ECR::Repository", physical_id="shop")
     responses: dict[str, Any] = {
         "DescribeRepositories": {"repositories": [{"repositoryArn": ARN}]},
         "GetLifecyclePolicy": {"lifecyclePolicyText": build_lifecycle_policy(1)},

@@ -9,8 +9,9 @@ import pytest
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
+from tests.support.scanners import make_record
 
 PREFIX = f"arn:aws:ecs:us-east-1:{ACCOUNT}"
 CLUSTER = f"{PREFIX}:cluster/shop"
@@ -94,7 +95,7 @@ def test_sends_only_tag_difference(containers: Containers, kind: str) -> None:
 
 def stub_cluster(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
     result = {"clusterArn": CLUSTER, "clusterName": "shop", "status": "ACTIVE", **fields}
-    return make_resource_state("AWS::ECS::Cluster", "shop"), {"DescribeClusters": {"clusters": [result]}}
+    return make_record("ECS::Cluster", physical_id="shop"), {"DescribeClusters": {"clusters": [result]}}
 
 
 def test_capacity_providers_and_strategy_are_put_together() -> None:
@@ -232,7 +233,7 @@ def stub_service(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
         "launchType": "FARGATE",
         **fields,
     }
-    return make_resource_state("AWS::ECS::Service", SERVICE), {"DescribeServices": {"services": [result]}}
+    return make_record("ECS::Service", physical_id=SERVICE), {"DescribeServices": {"services": [result]}}
 
 
 def test_reverts_service_in_one_request() -> None:

@@ -11,8 +11,9 @@ from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.gaps import stub_operations
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import Sandbox
+from tests.support.scanners import make_record
 
 TYPE = "AWS::EFS::FileSystem"
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
@@ -61,7 +62,7 @@ def test_lifecycle_transition_is_reverted(sandbox: Sandbox, file_system_id: str)
 
 def stub_file_system(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
     result = {**ID_PARAMS, "LifeCycleState": "available", **fields}
-    return make_resource_state(TYPE, "fs-1"), {"DescribeFileSystems": {"FileSystems": [result]}}
+    return make_record(TYPE, physical_id="fs-1"), {"DescribeFileSystems": {"FileSystems": [result]}}
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,9 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.elasticache.cluster import CACHE_CLUSTER
 from driftwarden.resources.spec.warnings import RevertWarning
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import Sandbox
+from tests.support.scanners import make_record
 
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 EDITED = [{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]
@@ -39,7 +40,7 @@ def test_tag_drift_leads_to_tag_requests_only(sandbox: Sandbox) -> None:
 
 def stub_cluster(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
     result = {**ID_PARAMS, "ARN": "arn:of:it", "CacheClusterStatus": "available", "Engine": "redis", **fields}
-    record = make_resource_state("AWS::ElastiCache::CacheCluster", "sessions")
+    record = make_record("ElastiCache::CacheCluster", physical_id="sessions")
     return record, {"DescribeCacheClusters": {"CacheClusters": [result]}}
 
 
@@ -93,7 +94,7 @@ def test_data_loss_is_refused(name: str, harm: tuple[Any, Any], harmless: tuple[
 
 
 def test_subnet_group_sends_only_drifted_fields() -> None:
-    record = make_resource_state("AWS::ElastiCache::SubnetGroup", "caches")
+    record = make_record("ElastiCache::SubnetGroup", physical_id="caches")
     result = {"CacheSubnetGroupName": "caches", "ARN": "arn:of:it", "CacheSubnetGroupDescription": "x"}
     responses = {"DescribeCacheSubnetGroups": {"CacheSubnetGroups": [result]}}
     id_params = {"CacheSubnetGroupName": "caches"}

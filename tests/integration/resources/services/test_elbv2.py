@@ -10,8 +10,9 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
+from tests.support.scanners import make_record
 
 BALANCER = "AWS::ElasticLoadBalancingV2::LoadBalancer"
 TARGET_GROUP = "AWS::ElasticLoadBalancingV2::TargetGroup"
@@ -94,7 +95,7 @@ def test_only_drifted_attribute_is_sent(balancer: LoadBalancerFixture) -> None:
 
 def test_attribute_missing_from_baseline_is_untouched(elb_setup: LoadBalancerFixture) -> None:
     """AWS introduces new attributes over time, and the baseline has no value for them."""
-    record = make_resource_state(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
+    record = make_record(BALANCER, physical_id=f"{ARN}:loadbalancer/app/shop/1")
     known = {"Key": "idle_timeout.timeout_seconds", "Value": "60"}
     live = [{"Key": "idle_timeout.timeout_seconds", "Value": "5"}, {"Key": "brand.new", "Value": "true"}]
     requests = capture_writes(
@@ -133,7 +134,7 @@ def test_subnets_and_security_groups_are_replaced(balancer: LoadBalancerFixture)
 
 
 def test_static_addresses_are_never_replaced() -> None:
-    record = make_resource_state(BALANCER, f"{ARN}:loadbalancer/net/shop/1")
+    record = make_record(BALANCER, physical_id=f"{ARN}:loadbalancer/net/shop/1")
     fixed = {"SubnetId": "subnet-1", "LoadBalancerAddresses": [{"AllocationId": "eipalloc-1"}]}
     balancers = [{"LoadBalancerArn": record.physical_id, "AvailabilityZones": [fixed]}]
     with pytest.raises(UpdateFailed, match="static IP addresses"):
@@ -175,7 +176,7 @@ POOL = "ipam-pool-1"
     ],
 )
 def test_address_pool_is_set_and_removed(live: dict[str, Any], desired: str, change: dict[str, Any]) -> None:
-    record = make_resource_state(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
+    record = make_record(BALANCER, physical_id=f"{ARN}:loadbalancer/app/shop/1")
     balancers = [{"LoadBalancerArn": record.physical_id, **live}]
     requests = capture_writes(
         record, {"DescribeLoadBalancers": {"LoadBalancers": balancers}}, {"Ipv4IpamPoolId": desired}
@@ -184,7 +185,7 @@ def test_address_pool_is_set_and_removed(live: dict[str, Any], desired: str, cha
 
 
 def test_reserved_capacity_is_set_and_reset() -> None:
-    record = make_resource_state(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
+    record = make_record(BALANCER, physical_id=f"{ARN}:loadbalancer/app/shop/1")
     responses = {"DescribeLoadBalancers": {"LoadBalancers": [{"LoadBalancerArn": record.physical_id}]}}
     capacity = {"CapacityUnits": 100}
     id_params = {"LoadBalancerArn": record.physical_id}
@@ -265,7 +266,7 @@ def test_autoscaling_targets_are_not_drift(elb_setup: LoadBalancerFixture) -> No
 
 
 def test_undeclared_targets_are_never_deregistered() -> None:
-    record = make_resource_state(TARGET_GROUP, BLUE)
+    record = make_record(TARGET_GROUP, physical_id=BLUE)
     target = {"Target": {"Id": "i-1", "Port": 80}, "TargetHealth": {"State": "healthy"}}
     responses = {
         "DescribeTargetGroups": {"TargetGroups": [{"TargetGroupArn": BLUE, "Port": 80}]},
@@ -312,7 +313,7 @@ def test_listener_port_is_reverted(elb_setup: LoadBalancerFixture) -> None:
 
 def stub_listener(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
     result = {"ListenerArn": LISTENER, "Protocol": "HTTPS", "Port": 443, **fields}
-    record = make_resource_state("AWS::ElasticLoadBalancingV2::Listener", LISTENER)
+    record = make_record("ElasticLoadBalancingV2::Listener", physical_id=LISTENER)
     return record, {"DescribeListeners": {"Listeners": [result]}}
 
 

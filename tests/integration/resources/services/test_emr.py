@@ -7,15 +7,11 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ABSENT
-from tests.support.reverts.requests import (
-    Requests,
-    capture_failed_update,
-    capture_writes,
-    make_resource_state,
-)
+from tests.support.reverts.requests import Requests, capture_failed_update, capture_writes
 from tests.support.reverts.sandbox import Sandbox
+from tests.support.scanners import make_record
 
-CLUSTER = make_resource_state("AWS::EMR::Cluster", "j-1")
+CLUSTER = make_record("EMR::Cluster", physical_id="j-1")
 GROUPS = [
     {"Id": "ig-1", "InstanceGroupType": "MASTER", "InstanceType": "m5.xlarge", "RequestedInstanceCount": 1},
     {"Id": "ig-2", "InstanceGroupType": "CORE", "InstanceType": "m5.xlarge", "RequestedInstanceCount": 4},

@@ -11,8 +11,9 @@ import pytest
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.scan.settings import ScanSettings
 from tests.support.memory.memory_aws import build_client_error
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
+from tests.support.scanners import make_record
 
 PATTERN = {"source": ["shop.orders"]}
 QUEUE = f"arn:aws:sqs:{REGION}:{ACCOUNT}:orders"
@@ -137,7 +138,7 @@ def test_only_changed_tags_are_sent(
     assert [name for name, _ in rule.assert_round_trip(lambda: edit(rule), "Tags")] == written
 
 
-RULE = make_resource_state("AWS::Events::Rule", f"arn:aws:events:{REGION}:{ACCOUNT}:rule/shop/orders")
+RULE = make_record("Events::Rule", physical_id=f"arn:aws:events:{REGION}:{ACCOUNT}:rule/shop/orders")
 
 
 def build_responses(*targets: dict[str, Any], **fields: Any) -> dict[str, Any]:
@@ -214,7 +215,7 @@ def test_ecs_target_uses_eventbridge_field_names() -> None:
     }
 
 
-BUS = make_resource_state("AWS::Events::EventBus", "shop")
+BUS = make_record("Events::EventBus", physical_id="shop")
 BUS_ARN = f"arn:aws:events:{REGION}:{ACCOUNT}:event-bus/shop"
 BUS_SETTINGS = {
     "Description": "events of the shop",

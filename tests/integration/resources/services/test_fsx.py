@@ -6,11 +6,12 @@ from typing import Any
 
 import pytest
 
-from tests.support.reverts.requests import Requests, capture_writes, make_resource_state
+from tests.support.reverts.requests import Requests, capture_writes
 from tests.support.reverts.sandbox import Sandbox
+from tests.support.scanners import make_record
 
 ID = "fs-0a1b2c3d4"
-RECORD = make_resource_state("AWS::FSx::FileSystem", ID)
+RECORD = make_record("FSx::FileSystem", physical_id=ID)
 LIVE = {
     "FileSystemId": ID,
     "ResourceARN": f"arn:aws:fsx:us-east-1:123456789012:file-system/{ID}",

@@ -15,8 +15,9 @@ from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.settings import ScanSettings
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.iam_documents import TRUST, build_document
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import REGION, Sandbox
+from tests.support.scanners import make_record
 
 
 def build_policy(name: str, *actions: str) -> dict[str, Any]:
@@ -225,7 +226,7 @@ ROLE_RESPONSES = {
 def test_policy_is_detached_first_at_quota() -> None:
     full: list[Any] = [build_client_error("LimitExceeded", "AttachRolePolicy"), {}]
     requests = capture_writes(
-        make_resource_state("AWS::IAM::Role", "worker"),
+        make_record("IAM::Role", physical_id="worker"),
         {**ROLE_RESPONSES, "AttachRolePolicy": full},
         {"ManagedPolicyArns": ["arn:aws:iam::aws:policy/New"]},
     )
@@ -234,7 +235,7 @@ def test_policy_is_detached_first_at_quota() -> None:
 
 def test_default_session_duration_is_sent_explicitly() -> None:
     requests = capture_writes(
-        make_resource_state("AWS::IAM::Role", "worker"),
+        make_record("IAM::Role", physical_id="worker"),
         ROLE_RESPONSES,
         {"Description": "", "MaxSessionDuration": None},
     )
@@ -245,7 +246,7 @@ def test_default_session_duration_is_sent_explicitly() -> None:
 
 
 def test_sibling_policy_in_baseline_is_not_written() -> None:
-    role = make_resource_state("AWS::IAM::Role", "worker")
+    role = make_record("IAM::Role", physical_id="worker")
     owner = ResourceState(
         logical_id="Owner",
         resource_type="AWS::IAM::Policy",
@@ -256,7 +257,7 @@ def test_sibling_policy_in_baseline_is_not_written() -> None:
         role,
         ROLE_RESPONSES,
         {"Policies": [build_policy("owned", "s3:GetObject"), build_policy("own", "sqs:*")]},
-        siblings={"Subject": role, "Owner": owner},
+        siblings={role.logical_id: role, "Owner": owner},
     )
     assert [params["PolicyName"] for _, params in requests] == ["own"]
 
@@ -366,7 +367,7 @@ def test_user_boundary_is_reverted(live: str, desired: str, expected: tuple[str,
         "ListUserPolicies": {"PolicyNames": []},
     }
     requests = capture_writes(
-        make_resource_state("AWS::IAM::User", "clerk"), responses, {"PermissionsBoundary": desired}
+        make_record("IAM::User", physical_id="clerk"), responses, {"PermissionsBoundary": desired}
     )
     assert requests == [expected]
 

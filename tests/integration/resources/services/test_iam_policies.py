@@ -15,8 +15,9 @@ from driftwarden.remediation.write.writes import apply_update
 from driftwarden.scan.settings import ScanSettings
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.iam_documents import TRUST, build_document
-from tests.support.reverts.requests import make_resource_state, stub_update
+from tests.support.reverts.requests import stub_update
 from tests.support.reverts.sandbox import REGION, Sandbox
+from tests.support.scanners import make_record
 
 
 @pytest.fixture
@@ -230,7 +231,7 @@ PROFILE_RESPONSES = {
 
 def test_profile_keeps_role_when_baseline_role_is_deleted() -> None:
     responses = {**PROFILE_RESPONSES, "GetRole": build_client_error("NoSuchEntity", "GetRole")}
-    record = make_resource_state("AWS::IAM::InstanceProfile", "web")
+    record = make_record("IAM::InstanceProfile", physical_id="web")
     with stub_update(record, responses, {"Roles": ["one"]}) as (update, requests):
         with pytest.raises(UpdateFailed, match="does not exist any more"):
             apply_update(update)
@@ -240,7 +241,7 @@ def test_profile_keeps_role_when_baseline_role_is_deleted() -> None:
 def test_profile_rolls_back_when_adding_role_fails() -> None:
     refused: list[Any] = [build_client_error("AccessDenied", "AddRoleToInstanceProfile"), {}]
     responses = {**PROFILE_RESPONSES, "AddRoleToInstanceProfile": refused}
-    record = make_resource_state("AWS::IAM::InstanceProfile", "web")
+    record = make_record("IAM::InstanceProfile", physical_id="web")
     with stub_update(record, responses, {"Roles": ["one"]}) as (update, requests):
         with pytest.raises(UpdateFailed, match="AccessDenied"):
             apply_update(update)

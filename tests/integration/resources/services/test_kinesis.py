@@ -7,11 +7,12 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ABSENT
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import Sandbox
+from tests.support.scanners import make_record
 
 ARN = "arn:aws:kinesis:us-east-1:123456789012:stream/orders"
-STREAM = make_resource_state("AWS::Kinesis::Stream", "orders")
+STREAM = make_record("Kinesis::Stream", physical_id="orders")
 ID_PARAMS = {"StreamName": "orders"}
 
 
@@ -130,7 +131,7 @@ def test_retention_round_trip(sandbox: Sandbox) -> None:
 
 
 def test_glue_database_is_sent_whole() -> None:
-    record = make_resource_state("AWS::Glue::Database", "sales")
+    record = make_record("Glue::Database", physical_id="sales")
     live_responses = {
         "GetDatabase": {"Database": {"Name": "sales", "Description": "edited", "LocationUri": "s3://b/"}}
     }

@@ -10,8 +10,9 @@ import pytest
 
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.scan.settings import ScanSettings
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
+from tests.support.scanners import make_record
 
 TAGS = [{"TagKey": "team", "TagValue": "shop"}, {"TagKey": "cost", "TagValue": "7"}]
 POLICY = {
@@ -99,7 +100,7 @@ def build_responses(*, spec: str = "SYMMETRIC_DEFAULT", **rotation: Any) -> dict
     }
 
 
-RECORD = make_resource_state("AWS::KMS::Key", "k1")
+RECORD = make_record("KMS::Key", physical_id="k1")
 
 
 def test_rotation_is_reenabled(sandbox: Sandbox) -> None:

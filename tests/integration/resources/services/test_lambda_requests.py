@@ -11,13 +11,8 @@ from driftwarden.core.model import ABSENT
 from driftwarden.remediation.write.declarations import find_unwritable_reason
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
-from tests.support.reverts.requests import (
-    Requests,
-    capture_writes,
-    get_request_field,
-    make_resource_state,
-    stub_update,
-)
+from tests.support.reverts.requests import Requests, capture_writes, get_request_field, stub_update
+from tests.support.scanners import make_record
 
 NAME = {"FunctionName": "worker"}
 ARN = "arn:aws:lambda:us-east-1:123456789012:function:worker"
@@ -39,7 +34,7 @@ RESPONSES = {
 
 def revert_function(desired: dict[str, Any], **live: Any) -> Requests:
     responses = {**RESPONSES, "GetFunction": {"Configuration": {**CONFIGURATION, **live}}}
-    return capture_writes(make_resource_state("AWS::Lambda::Function", "worker"), responses, desired)
+    return capture_writes(make_record("Lambda::Function", physical_id="worker"), responses, desired)
 
 
 @pytest.mark.parametrize("empty_value", [ABSENT, {}, ""], ids=repr)
@@ -102,7 +97,7 @@ def test_structure_is_sent_unchanged(name: str, value: Any) -> None:
 def test_next_request_waits_until_update_has_ended() -> None:
     busy = {"Configuration": {**CONFIGURATION, "LastUpdateStatus": "InProgress"}}
     done = {"Configuration": CONFIGURATION}
-    record = make_resource_state("AWS::Lambda::Function", "worker")
+    record = make_record("Lambda::Function", physical_id="worker")
     desired = {"Timeout": 5, "ReservedConcurrentExecutions": 2}
     responses = {**RESPONSES, "GetFunction": [done, busy, done]}
     with stub_update(record, responses, desired) as (update, requests):
@@ -113,7 +108,7 @@ def test_next_request_waits_until_update_has_ended() -> None:
 
 def test_nothing_more_is_sent_to_function_that_stays_busy() -> None:
     busy = {"Configuration": {**CONFIGURATION, "LastUpdateStatus": "InProgress"}}
-    record = make_resource_state("AWS::Lambda::Function", "worker")
+    record = make_record("Lambda::Function", physical_id="worker")
     responses = {**RESPONSES, "GetFunction": busy}
     desired = {"Timeout": 5, "ReservedConcurrentExecutions": 2}
     with (
@@ -130,7 +125,7 @@ def test_update_that_lambda_could_not_apply_is_failure() -> None:
         "LastUpdateStatus": "Failed",
         "LastUpdateStatusReasonCode": "SubnetOutOfIPAddresses",
     }
-    record = make_resource_state("AWS::Lambda::Function", "worker")
+    record = make_record("Lambda::Function", physical_id="worker")
     responses = {**RESPONSES, "GetFunction": [{"Configuration": CONFIGURATION}, {"Configuration": failed}]}
     with (
         stub_update(record, responses, {"Timeout": 5}) as (update, _),
@@ -180,7 +175,7 @@ def test_setting_is_unset_by_dedicated_operation(
 def test_runtime_version_is_sent_only_when_pinned() -> None:
     version = "arn:aws:lambda:us-east-1::runtime:" + "0" * 64
     pinned = {"UpdateRuntimeOn": "Manual", "RuntimeVersionArn": version}
-    record = make_resource_state("AWS::Lambda::Function", "worker")
+    record = make_record("Lambda::Function", physical_id="worker")
     assert revert_function({"RuntimeManagementConfig": pinned}) == [
         ("PutRuntimeManagementConfig", {**NAME, **pinned})
     ]
@@ -197,7 +192,7 @@ MAPPING = {"UUID": UUID, "EventSourceMappingArn": MAPPING_ARN, "State": "Enabled
 
 def revert_mapping(desired: dict[str, Any], **live: Any) -> Requests:
     responses = {"GetEventSourceMapping": {**MAPPING, **live}}
-    return capture_writes(make_resource_state("AWS::Lambda::EventSourceMapping", UUID), responses, desired)
+    return capture_writes(make_record("Lambda::EventSourceMapping", physical_id=UUID), responses, desired)
 
 
 @pytest.mark.parametrize("empty_value", [ABSENT, {}, ""], ids=repr)
@@ -243,7 +238,7 @@ def test_only_drifted_setting_of_mapping_is_sent(name: str, value: Any) -> None:
 
 
 def test_mapping_is_tagged_after_update_completes() -> None:
-    record = make_resource_state("AWS::Lambda::EventSourceMapping", UUID)
+    record = make_record("Lambda::EventSourceMapping", physical_id=UUID)
     responses = {
         "GetEventSourceMapping": [MAPPING, {**MAPPING, "State": "Updating"}, MAPPING],
         "ListTags": {"Tags": {"old": "1"}},
@@ -270,7 +265,7 @@ def test_invoke_config_is_sent_whole() -> None:
         "DestinationConfig": {"OnFailure": {"Destination": QUEUE}},
     }
     requests = capture_writes(
-        make_resource_state("AWS::Lambda::EventInvokeConfig", "worker|live"),
+        make_record("Lambda::EventInvokeConfig", physical_id="worker|live"),
         {"GetFunctionEventInvokeConfig": live},
         {"MaximumRetryAttempts": 2},
     )
@@ -282,7 +277,7 @@ def test_invoke_config_is_sent_whole() -> None:
 def test_unset_invoke_setting_is_omitted() -> None:
     live = {"MaximumRetryAttempts": 0, "DestinationConfig": {"OnFailure": {"Destination": QUEUE}}}
     requests = capture_writes(
-        make_resource_state("AWS::Lambda::EventInvokeConfig", "worker|$LATEST"),
+        make_record("Lambda::EventInvokeConfig", physical_id="worker|$LATEST"),
         {"GetFunctionEventInvokeConfig": live},
         {"DestinationConfig": ABSENT},
     )
@@ -311,7 +306,7 @@ NO_CORS: dict[str, list[str]] = {
     ],
 )
 def test_url_sends_only_drifted_fields(desired: dict[str, Any], expected: dict[str, Any]) -> None:
-    record = make_resource_state("AWS::Lambda::Url", "worker", Qualifier="live")
+    record = make_record("Lambda::Url", {"Qualifier": "live"}, physical_id="worker")
     requests = capture_writes(record, {"GetFunctionUrlConfig": URL}, desired)
     assert requests == [("UpdateFunctionUrlConfig", {**NAME, "Qualifier": "live", **expected})]
 
@@ -325,8 +320,8 @@ def test_authentication_is_never_defaulted(empty_value: Any) -> None:
 
 def test_microvm_image_tags_are_reverted() -> None:
     requests = capture_writes(
-        make_resource_state(
-            "AWS::Lambda::MicrovmImage", "arn:aws:lambda:us-east-1:123456789012:microvm-image:tools"
+        make_record(
+            "Lambda::MicrovmImage", physical_id="arn:aws:lambda:us-east-1:123456789012:microvm-image:tools"
         ),
         {"GetMicrovmImage": {"name": "tools"}, "ListTags": {"Tags": {"old": "1"}}},
         {"Tags": [{"Key": "team", "Value": "shop"}]},

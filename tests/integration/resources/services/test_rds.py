@@ -13,8 +13,9 @@ from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.services.rds.instance import DB_INSTANCE
 from driftwarden.resources.spec.warnings import RevertWarning
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
+from tests.support.scanners import make_record
 
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 EDITED = [{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]
@@ -190,7 +191,7 @@ def test_cluster_deletion_protection_is_reverted(databases: DatabaseFixture) -> 
 
 
 def test_subnet_group_is_sent_whole() -> None:
-    record = make_resource_state("AWS::RDS::DBSubnetGroup", "orders")
+    record = make_record("RDS::DBSubnetGroup", physical_id="orders")
     result = {
         "DBSubnetGroupName": "orders",
         "DBSubnetGroupDescription": "for orders",
@@ -219,7 +220,7 @@ def test_subnet_group_is_never_emptied(databases: DatabaseFixture) -> None:
 
 def stub_instance(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
     result = {**INSTANCE, "DBInstanceStatus": "available", "DBInstanceArn": "arn:of:it", **fields}
-    record = make_resource_state("AWS::RDS::DBInstance", "orders")
+    record = make_record("RDS::DBInstance", physical_id="orders")
     return record, {"DescribeDBInstances": {"DBInstances": [result]}}
 
 
@@ -291,7 +292,7 @@ def test_passwords_are_never_written() -> None:
 
 
 def test_proxy_sends_only_drifted_fields() -> None:
-    record = make_resource_state("AWS::RDS::DBProxy", "orders")
+    record = make_record("RDS::DBProxy", physical_id="orders")
     result = {"DBProxyName": "orders", "DBProxyArn": "arn:of:it", "Status": "available"}
     responses = {"DescribeDBProxies": {"DBProxies": [result]}}
     desired = {"RequireTLS": True, "VpcSecurityGroupIds": ["sg-1"], "IdleClientTimeout": ""}
@@ -302,7 +303,7 @@ def test_proxy_sends_only_drifted_fields() -> None:
 
 
 def test_security_groups_of_proxy_endpoint_are_reverted() -> None:
-    record = make_resource_state("AWS::RDS::DBProxyEndpoint", "readers")
+    record = make_record("RDS::DBProxyEndpoint", physical_id="readers")
     result = {"DBProxyEndpointName": "readers", "DBProxyEndpointArn": "arn:of:it", "Status": "available"}
     responses = {"DescribeDBProxyEndpoints": {"DBProxyEndpoints": [result]}}
     desired = {"VpcSecurityGroupIds": ["sg-1"]}

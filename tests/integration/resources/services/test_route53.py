@@ -10,8 +10,9 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.write.writes import apply_update
 from tests.support.memory.memory_aws import build_client_error
-from tests.support.reverts.requests import capture_writes, make_resource_state, stub_update
+from tests.support.reverts.requests import capture_writes, stub_update
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
+from tests.support.scanners import make_record
 
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 LOGS, OTHER_LOGS = (f"arn:aws:logs:us-east-1:{ACCOUNT}:log-group:/aws/route53/{n}" for n in ("a", "b"))
@@ -197,7 +198,7 @@ def test_record_of_group_with_a_secret_name_is_not_reported_as_deleted(zone: Zon
 
 
 def stub_record_set(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
-    record = make_resource_state("AWS::Route53::RecordSet", "Z1|www.shop.example.|A")
+    record = make_record("Route53::RecordSet", physical_id="Z1|www.shop.example.|A")
     listed = {"Name": "www.shop.example.", "Type": "A", **fields}
     return record, {"ListResourceRecordSets": {"ResourceRecordSets": [listed]}}
 
@@ -229,7 +230,7 @@ def test_record_without_target_is_never_written() -> None:
 
 def stub_private_zone(**responses: Any) -> tuple[ResourceState, dict[str, Any]]:
     zone = {"Id": "/hostedzone/Z1", "Name": "shop.internal.", "Config": {"PrivateZone": True}}
-    record = make_resource_state("AWS::Route53::HostedZone", "Z1")
+    record = make_record("Route53::HostedZone", physical_id="Z1")
     return record, {"GetHostedZone": {"HostedZone": zone, "VPCs": [SECOND]}, **responses}
 
 

@@ -19,13 +19,14 @@ from tests.support.reverts.buckets import (
     TRANSITION_RULE,
     WEBSITE,
 )
-from tests.support.reverts.requests import Requests, capture_writes, get_request_field, make_resource_state
+from tests.support.reverts.requests import Requests, capture_writes, get_request_field
+from tests.support.scanners import make_record
 
 
 class TestWithoutAnEmulator:
     @staticmethod
     def revert(responses: dict[str, Any], **desired: Any) -> Requests:
-        return capture_writes(make_resource_state("AWS::S3::Bucket", BUCKET), responses, desired)
+        return capture_writes(make_record("S3::Bucket", physical_id=BUCKET), responses, desired)
 
     def test_replication_rule_keeps_unmodeled_fields(self) -> None:
         first, second = build_live_rule("first", Priority=1), build_live_rule("second", Priority=2)
@@ -362,7 +363,7 @@ class TestConfigurationsById:
                 "IsTruncated": False,
             }
         }
-        record = make_resource_state("AWS::S3::Bucket", BUCKET)
+        record = make_record("S3::Bucket", physical_id=BUCKET)
         return capture_writes(record, responses, {f"{case.name}Configurations": desired})
 
     def test_changed_configuration_keeps_unmodeled_fields(self, kept: ConfigurationCase) -> None:

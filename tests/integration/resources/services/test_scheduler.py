@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 
 from driftwarden.scan.settings import ScanSettings
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
+from tests.support.scanners import make_record
 
 TARGET = {
     "Arn": f"arn:aws:sqs:{REGION}:{ACCOUNT}:orders",
@@ -85,7 +86,7 @@ def test_reenabling_schedule_warns(sandbox: Sandbox) -> None:
     assert any("runs again" in text for text in step.warnings)
 
 
-RECORD = make_resource_state("AWS::Scheduler::Schedule", "nightly", GroupName="shop")
+RECORD = make_record("Scheduler::Schedule", {"GroupName": "shop"}, physical_id="nightly")
 
 
 def test_action_after_completion_is_preserved() -> None:

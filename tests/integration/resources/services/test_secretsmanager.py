@@ -9,8 +9,9 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.scan.settings import ScanSettings
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import Sandbox
+from tests.support.scanners import make_record
 
 VALUE = "correct-horse-battery"
 TAGS = [{"Key": "team", "Value": "shop"}, {"Key": "cost", "Value": "7"}]
@@ -87,7 +88,7 @@ def test_only_changed_tags_are_sent(
 
 
 ARN = "arn:aws:secretsmanager:us-east-1:123456789012:secret:shop/db-AbCdEf"
-RECORD = make_resource_state("AWS::SecretsManager::Secret", ARN)
+RECORD = make_record("SecretsManager::Secret", physical_id=ARN)
 
 
 def build_responses(*regions: str, **fields: Any) -> dict[str, Any]:

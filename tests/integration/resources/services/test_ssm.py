@@ -11,8 +11,9 @@ import pytest
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.settings import ScanSettings
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import Sandbox
+from tests.support.scanners import make_record
 
 NAME = "/shop/limit"
 POLICY = {"Type": "NoChangeNotification", "Version": "1.0", "Attributes": {"After": "20", "Unit": "Days"}}
@@ -125,7 +126,7 @@ def build_responses(*policies: dict[str, Any], **described: Any) -> dict[str, An
     }
 
 
-PLAIN = make_resource_state("AWS::SSM::Parameter", NAME)
+PLAIN = make_record("SSM::Parameter", physical_id=NAME)
 
 
 def test_policies_are_sent_as_json() -> None:

@@ -12,8 +12,9 @@ from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.settings import ScanSettings
-from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.support.reverts.requests import capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
+from tests.support.scanners import make_record
 
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/orders"
 DEFINITION = {"StartAt": "Done", "States": {"Done": {"Type": "Succeed"}}}
@@ -224,7 +225,7 @@ def test_unresolvable_definition_is_never_written(
 
 
 ARN = f"arn:aws:states:{REGION}:{ACCOUNT}:stateMachine:orders"
-RECORD = make_resource_state("AWS::StepFunctions::StateMachine", ARN)
+RECORD = make_record("StepFunctions::StateMachine", physical_id=ARN)
 LIVE_RESPONSES = {
     "DescribeStateMachine": {
         "stateMachineArn": ARN,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -16,14 +15,9 @@ from driftwarden.core.model import ResourceState
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.children import ChildCollection
+from tests.support.scanners import make_record
 
 UNKNOWN = format_unknown("Lookup.Id")
-
-
-def build_record(kind: str, properties: Any) -> ResourceState:
-    return ResourceState(
-        logical_id="It", resource_type=f"AWS::{kind}", physical_id="id", properties=properties
-    )
 
 
 def build_context(record: ResourceState) -> ComparisonContext:
@@ -45,13 +39,15 @@ def get_collection(parent: str, record: ResourceState) -> ChildCollection:
 def test_method_with_an_unknown_part_may_declare_a_child(
     api: str, resource: str, expected: list[bool]
 ) -> None:
-    method = build_record(
-        "ApiGateway::Method", {"RestApiId": api, "ResourceId": resource, "HttpMethod": "GET"}
+    method = make_record(
+        "ApiGateway::Method",
+        {"RestApiId": api, "ResourceId": resource, "HttpMethod": "GET"},
+        physical_id="id",
     )
     children = [{"resourceId": name, "httpMethod": "GET"} for name in "ab"]
     collection, parent = (
         get_collection("ApiGateway::RestApi", method),
-        build_record("ApiGateway::RestApi", {}),
+        make_record("ApiGateway::RestApi", physical_id="id"),
     )
     assert (
         find_uncertain_children(
@@ -205,7 +201,7 @@ def build_policy(principal: Any) -> dict[str, Any]:
 def test_declaration_explains_only_its_own_value(
     parent: str, kind: str, declared: Any, live: Any, edit: Any
 ) -> None:
-    owner = build_record(kind, declared)
+    owner = make_record(kind, declared, physical_id="id")
     collection, context = get_collection(parent, owner), build_context(owner)
     assert check_child(collection, live, owner, context).is_yes
     assert check_child(collection, live | edit, owner, context).is_no
@@ -213,14 +209,16 @@ def test_declaration_explains_only_its_own_value(
 
 @pytest.mark.parametrize("targets", [UNKNOWN, [{"Arn": UNKNOWN}]])
 def test_unknown_declaration_neither_explains_nor_contradicts_a_value(targets: Any) -> None:
-    owner = build_record("Events::Rule", {"Targets": targets})
+    owner = make_record("Events::Rule", {"Targets": targets}, physical_id="id")
     collection = get_collection("Events::EventBus", owner)
     assert check_child(collection, {"Targets": [{"Arn": "a"}]}, owner, build_context(owner)).is_unknown
 
 
 def test_record_with_an_unknown_target_is_not_explained() -> None:
-    owner = build_record(
-        "Route53::RecordSet", {"Name": "a", "Type": "A", "AliasTarget": {"DNSName": UNKNOWN}}
+    owner = make_record(
+        "Route53::RecordSet",
+        {"Name": "a", "Type": "A", "AliasTarget": {"DNSName": UNKNOWN}},
+        physical_id="id",
     )
     live = {"Name": "a.", "Type": "A", "AliasTarget": {"DNSName": "other.example."}}
     assert check_child(
@@ -274,12 +272,12 @@ def test_sdk_call_explains_only_its_own_value(
     parent: str, action: str, parameters: Any, live: Any, edits: list[Any]
 ) -> None:
     properties = {"Create": json.dumps({"action": action, "parameters": parameters})}
-    call = replace(build_record("", properties), resource_type="Custom::AWS")
+    call = make_record("Custom::AWS", properties, physical_id="id")
     spec = find_parent_type(f"AWS::{parent}")
     assert spec
     collection = next(item for item in spec.children if item.created_by.lower() == action.lower())
     children = [live, *(live | edit for edit in edits)]
     owners = ChildMatcher(
-        collection, build_record(parent, {}), build_context(call), "us-east-1"
+        collection, make_record(parent, physical_id="id"), build_context(call), "us-east-1"
     ).find_declarations(children)
     assert owners == [call, *(None for _ in edits)]

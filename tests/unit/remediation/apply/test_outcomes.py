@@ -18,12 +18,11 @@ from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.services.rds.reboots import REBOOT as REBOOT_STEP
 from tests.support.reverts.unsafe_updates import Stubs, UnsafeUpdate
+from tests.support.scanners import make_record
 
 
-def make_record(kind: str, physical_id: str, **properties: Any) -> ResourceState:
-    return ResourceState(
-        logical_id=physical_id, resource_type=f"AWS::{kind}", physical_id=physical_id, properties=properties
-    )
+def make_resource(kind: str, physical_id: str, **properties: Any) -> ResourceState:
+    return make_record(kind, properties, logical_id=physical_id, physical_id=physical_id)
 
 
 def make_context(*records: ResourceState) -> ComparisonContext:
@@ -63,7 +62,7 @@ def test_list_between_its_old_and_new_value_is_no_contradiction(
     monkeypatch: pytest.MonkeyPatch, after: list[str], is_contradicted: bool
 ) -> None:
     before, desired = ({"VPCSecurityGroups": ["kept", group]} for group in ("old", "new"))
-    record = make_record("RDS::DBInstance", "db", **desired)
+    record = make_resource("RDS::DBInstance", "db", **desired)
     monkeypatch.setattr("driftwarden.remediation.apply.verification.build_finding", lambda item, *_: item)
     baseline: Any = SimpleNamespace(values=desired)
     verifier = WriteVerifier(
@@ -81,12 +80,12 @@ def test_list_between_its_old_and_new_value_is_no_contradiction(
 
 
 STACK = make_context(
-    make_record("ApiGateway::Stage", "prod", RestApiId="api"),
-    make_record("ApiGateway::Stage", "other", RestApiId="other"),
-    make_record("ApiGatewayV2::Stage", "$default", ApiId="auto", AutoDeploy=True),
-    make_record("ApiGatewayV2::Stage", "$live", ApiId="manual"),
-    make_record("RDS::DBCluster", "main", DBClusterParameterGroupName="Tuned"),
-    make_record("RDS::DBInstance", "writer", DBClusterIdentifier="main"),
+    make_resource("ApiGateway::Stage", "prod", RestApiId="api"),
+    make_resource("ApiGateway::Stage", "other", RestApiId="other"),
+    make_resource("ApiGatewayV2::Stage", "$default", ApiId="auto", AutoDeploy=True),
+    make_resource("ApiGatewayV2::Stage", "$live", ApiId="manual"),
+    make_resource("RDS::DBCluster", "main", DBClusterParameterGroupName="Tuned"),
+    make_resource("RDS::DBInstance", "writer", DBClusterIdentifier="main"),
 )
 DEPLOY = "apigateway create-deployment --rest-api-id api --stage-name prod"
 NEW_TASKS = "ecs update-service --cluster shop --service web --force-new-deployment"
@@ -97,24 +96,24 @@ REBOOT = "rds reboot-db-instance --db-instance-identifier"
 @pytest.mark.parametrize(
     ("record", "name", "command"),
     [
-        (make_record("ApiGateway::Method", "api|path|GET"), "AuthorizationType", DEPLOY),
-        (make_record("ApiGateway::RestApi", "api"), "Methods", DEPLOY),
-        (make_record("ApiGateway::RestApi", "api"), "Tags", ""),
-        (make_record("ApiGatewayV2::Route", "route", ApiId="auto"), "AuthorizationType", ""),
+        (make_resource("ApiGateway::Method", "api|path|GET"), "AuthorizationType", DEPLOY),
+        (make_resource("ApiGateway::RestApi", "api"), "Methods", DEPLOY),
+        (make_resource("ApiGateway::RestApi", "api"), "Tags", ""),
+        (make_resource("ApiGatewayV2::Route", "route", ApiId="auto"), "AuthorizationType", ""),
         (
-            make_record("ApiGatewayV2::Route", "route", ApiId="manual"),
+            make_resource("ApiGatewayV2::Route", "route", ApiId="manual"),
             "AuthorizationType",
             "apigatewayv2 create-deployment --api-id manual --stage-name '$live'",
         ),
         *(
-            (make_record("ECS::Service", physical_id), "EnableExecuteCommand", NEW_TASKS)
+            (make_resource("ECS::Service", physical_id), "EnableExecuteCommand", NEW_TASKS)
             for physical_id in (SERVICE, f"{SERVICE}|shop", "shop|web")
         ),
-        (make_record("ECS::Service", SERVICE), "DesiredCount", ""),
-        (make_record("RDS::DBClusterParameterGroup", "tuned"), "Parameters", f"{REBOOT} writer"),
-        (make_record("RDS::DBParameterGroup", "unused"), "Parameters", f"{REBOOT} DB_INSTANCE"),
+        (make_resource("ECS::Service", SERVICE), "DesiredCount", ""),
+        (make_resource("RDS::DBClusterParameterGroup", "tuned"), "Parameters", f"{REBOOT} writer"),
+        (make_resource("RDS::DBParameterGroup", "unused"), "Parameters", f"{REBOOT} DB_INSTANCE"),
         (
-            make_record("AutoScaling::AutoScalingGroup", "web"),
+            make_resource("AutoScaling::AutoScalingGroup", "web"),
             "LaunchTemplate",
             "autoscaling start-instance-refresh --auto-scaling-group-name web",
         ),
@@ -131,15 +130,15 @@ def test_follow_up_names_the_command(record: ResourceState, name: str, command: 
 def test_every_follow_up_gives_a_command_without_related_resources() -> None:
     for spec in list_types():
         if spec.follow_up:
-            record = make_record(spec.name.removeprefix("AWS::"), "id")
+            record = make_resource(spec.name.removeprefix("AWS::"), "id")
             name = next(iter(spec.follow_up.needed_for), "Any")
             assert spec.follow_up.list_steps(name, record, STACK, "r"), spec.name
 
 
 def test_follow_up_hides_a_name_that_was_built_from_a_secret() -> None:
     reference = "{{resolve:secretsmanager:name}}"
-    group = make_record("RDS::DBParameterGroup", "tuned")
-    user = make_record(
+    group = make_resource("RDS::DBParameterGroup", "tuned")
+    user = make_resource(
         "RDS::DBInstance", "planted", DBInstanceIdentifier=reference, DBParameterGroupName="tuned"
     )
     (step,) = REBOOT_STEP.list_steps("Parameters", group, _MaskedLookup(make_context(group, user)), "r")

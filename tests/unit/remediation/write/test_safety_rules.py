@@ -17,7 +17,8 @@ from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.warnings import RevertWarning
-from tests.support.reverts.unsafe_updates import Stubs, UnsafeUpdate, make_record, nest
+from tests.support.reverts.unsafe_updates import Stubs, UnsafeUpdate, nest
+from tests.support.scanners import make_record
 
 both_apis = pytest.mark.parametrize("api", ["sdk", "cc-api"])
 
@@ -68,7 +69,10 @@ def build_trigger(path: str, rule: RevertWarning) -> tuple[DesiredProperties, di
 @pytest.mark.parametrize(("kind", "path", "rule"), list(iter_rules("warn")))
 def test_warning_is_shown_for_both_apis(kind: str, path: str, rule: RevertWarning) -> None:
     trigger = build_trigger(path, rule)
-    for record in (make_record(kind, "sdk"), make_record(kind, "cc-api")):
+    for record in (
+        make_record(kind, physical_id="id", provisioned_by="sdk"),
+        make_record(kind, physical_id="id", provisioned_by="cc-api"),
+    ):
         assert f"{path}: {rule.text}" in list_warnings(record, *trigger)
         assert (rule.text in list_data_losses(record, *trigger)) is rule.loses_data
 
@@ -77,7 +81,7 @@ def test_warning_is_shown_for_both_apis(kind: str, path: str, rule: RevertWarnin
 def test_refusal_blocks_both_apis(kind: str, path: str, rule: RevertWarning) -> None:
     sdk, cloud_control = (
         find_blockers(
-            make_record(kind, api),
+            make_record(kind, physical_id="id", provisioned_by=api),
             *build_trigger(path, rule),
             ComparisonContext(region="eu-central-1", account_id=None, siblings={}),
         )

@@ -19,7 +19,7 @@ from driftwarden.core.model import Properties, Severity
 from driftwarden.reports.field_lines import describe_fields
 from driftwarden.reports.sentence import summarize_finding
 from tests.support.scan.captures import SOURCES, WatchedResource
-from tests.support.scan.snapshots import build_record
+from tests.support.scanners import make_record
 
 BUCKET = "AWS::S3::Bucket"
 LAUNCH_TEMPLATE = "AWS::EC2::LaunchTemplate"
@@ -38,7 +38,7 @@ def scan_edit(
     *,
     has_snapshot: bool = True,
 ) -> Finding:
-    resource = WatchedResource(source, build_record(declared, resource_type), untouched)
+    resource = WatchedResource(source, make_record(resource_type, declared), untouched)
     if has_snapshot:
         assert resource.scan() == []
     (first,) = resource.rate(edited)

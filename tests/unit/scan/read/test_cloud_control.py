@@ -11,7 +11,8 @@ from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, R
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
-from tests.support.resources.responses import REGION, StubResponses, make_record
+from tests.support.resources.responses import REGION, StubResponses
+from tests.support.scanners import make_record
 
 GET = "cloudcontrol:GetResource"
 WORKSPACE = "AWS::APS::Workspace"
@@ -19,7 +20,9 @@ QUEUE = "AWS::SQS::Queue"
 
 
 def _read(resource_type: str, provisioned_by: str) -> ReadResult:
-    record = make_record("Subject", resource_type, "the-id", provisioned_by=provisioned_by)
+    record = make_record(
+        resource_type, logical_id="Subject", physical_id="the-id", provisioned_by=provisioned_by
+    )
     return read_resource(
         record, ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter()), {}
     )

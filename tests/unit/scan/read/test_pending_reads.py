@@ -20,7 +20,8 @@ from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.quotas import RateLimiter
 from scripts.generate.service_models import get_operation_model
-from tests.support.resources.responses import REGION, StubResponses, make_record
+from tests.support.resources.responses import REGION, StubResponses
+from tests.support.scanners import make_record
 
 PENDING = "PendingModifiedValues"
 SLOW_LOG = {"LogType": "slow-log", "DestinationType": "cloudwatch-logs", "LogFormat": "json"}
@@ -30,7 +31,7 @@ LOG_CHANGE = {"PendingCloudwatchLogsExports": {"LogTypesToEnable": ["audit"], "L
 
 def read(resource_type: str, responses: StubResponses, **model: Any) -> ReadContext:
     responses["cloudcontrol:GetResource"] = {"ResourceDescription": {"Properties": json.dumps(model)}}
-    record = make_record("Subject", f"AWS::{resource_type}", "the-id", provisioned_by="cc-api")
+    record = make_record(resource_type, logical_id="Subject", physical_id="the-id", provisioned_by="cc-api")
     access = ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter())
     context = create_read_context(record, access, {})
     assert run_read(context) == LiveResource(model)

@@ -9,7 +9,8 @@ from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.difference import Difference
 from driftwarden.resources.services.autoscaling.group import AUTO_SCALING_GROUP
 from driftwarden.resources.services.s3.bucket import BUCKET
-from tests.support.resources.responses import ResourceReader, StubResponses, assert_live, make_record
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
+from tests.support.scanners import make_record
 
 BACKUP = {"RoleARN": "r", "BucketARN": "arn:aws:s3:::backup", "CompressionFormat": "GZIP"}
 
@@ -17,7 +18,7 @@ BUCKET_OPERATIONS = [call.operation for call in BUCKET.calls]
 
 
 def find_changes(read: ResourceReader, kind: str, template: Mapping[str, Any]) -> tuple[Difference, ...]:
-    record = make_record("Subject", kind, "subject", template)
+    record = make_record(kind, template, logical_id="Subject", physical_id="subject")
     context = ComparisonContext(region="eu-west-1", account_id="111122223333", siblings={"Subject": record})
     return compare(
         record, template, assert_live(read(kind, "subject", template, captured=False)), context

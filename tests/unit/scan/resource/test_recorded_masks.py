@@ -9,8 +9,8 @@ import pytest
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.captured_masks import fill_masks
 from driftwarden.compare.differ.walk import ResourceDiffer
-from tests.support.compare.records import build_record
 from tests.support.scan.captures import WatchedResource
+from tests.support.scanners import make_record
 
 TYPE = "AWS::ECS::TaskDefinition"
 FIRST = "{{resolve:secretsmanager:first}}"
@@ -55,7 +55,7 @@ def build_container(name: str, *command: str, **fields: Any) -> dict[str, Any]:
     ],
 )
 def test_captured_mask_gets_the_declared_value(declared: Any, captured: Any, expected: Any) -> None:
-    record = build_record("Task", TYPE)
+    record = make_record(TYPE, logical_id="Task", physical_id="task")
     differ = ResourceDiffer.from_record(
         record, {}, ComparisonContext(region="us-east-1", account_id=None, siblings={})
     )
@@ -68,7 +68,7 @@ def test_list_with_a_recorded_mask_is_revertible_only_if_more_differs(
     option: str, is_revertible: bool
 ) -> None:
     declared = build_task(build_container("app", "-p", "***"))
-    resource = WatchedResource("cdkd", build_record("Task", TYPE), {})
+    resource = WatchedResource("cdkd", make_record(TYPE, logical_id="Task", physical_id="task"), {})
     resource.deploy(declared, declared)
 
     (finding,) = resource.rate(build_task(build_container("app", option, "minted")))

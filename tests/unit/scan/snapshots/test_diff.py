@@ -23,7 +23,17 @@ from driftwarden.scan.snapshots.storage.document import (
     ResourceSnapshot,
     SideEffects,
 )
-from tests.support.scan.snapshots import FUNCTION, MONDAY, NOW, TIMEOUT, TUESDAY, Scan, build_record
+from tests.support.scan.snapshots import (
+    FUNCTION,
+    MONDAY,
+    NOW,
+    QUEUE,
+    TIMEOUT,
+    TUESDAY,
+    Scan,
+    make_record_with_unknowns,
+)
+from tests.support.scanners import make_record
 
 IT = frozenset({"It"})
 FAILURE = FailedOperation(
@@ -83,7 +93,7 @@ def change_deployment(**fields: Any) -> ResourceSnapshot:
 def test_missing_resource_is_deleted_if_an_earlier_scan_read_its_id(
     outcome: Outcome, fields: Any, stored: Any, expected: Outcome
 ) -> None:
-    scan = Scan(build_record({}, **fields), None)
+    scan = Scan(make_record(QUEUE, **fields), None)
     scan.result = build_uncompared_result(scan.record, outcome)
     result, snapshot = diff(scan, stored)
     assert (result.resource.outcome, snapshot) == (expected, stored)
@@ -145,7 +155,7 @@ def test_only_the_scanner_records_the_correct_values_that_every_scan_uses(*, sav
 
 
 def test_replaced_resource_is_stored_again() -> None:
-    scan = Scan(build_record({}, physical_id="new"), {"Setting": 2}, origin=StateOrigin(etag="2"))
+    scan = Scan(make_record(QUEUE, physical_id="new"), {"Setting": 2}, origin=StateOrigin(etag="2"))
     assert diff(scan).result.differences == ()
 
 
@@ -179,7 +189,7 @@ def test_code_is_watched_if_the_next_scan_would_notice_a_change(
 def test_first_scan_watches_the_code_only_if_it_saves_the_hash(
     verify_code: Mock, *, saves_snapshots: bool
 ) -> None:
-    scan = Scan(build_record({}, FUNCTION), {"CodeSha256": "a"}).change(code_hash="a")
+    scan = Scan(make_record(FUNCTION), {"CodeSha256": "a"}).change(code_hash="a")
     diff(scan, None, saves_snapshots=saves_snapshots)
     assert bool(verify_code.call_args.args[-1]) is saves_snapshots
 
@@ -222,9 +232,11 @@ def test_side_effects_need_a_finished_deploy_and_both_histories(
 
 @pytest.mark.parametrize(("undeleted", "is_reported"), [(IT, True), (frozenset(), False)])
 def test_failed_deletion_explains_no_hidden_value(undeleted: Any, *, is_reported: bool) -> None:
-    stored = diff(Scan(build_record({TIMEOUT: UNKNOWN}, deployed_at=MONDAY), {TIMEOUT: 45}), None).snapshot
+    stored = diff(
+        Scan(make_record_with_unknowns(QUEUE, {TIMEOUT: UNKNOWN}, deployed_at=MONDAY), {TIMEOUT: 45}), None
+    ).snapshot
     scan = Scan(
-        build_record({TIMEOUT: UNKNOWN}, deployed_at=TUESDAY),
+        make_record_with_unknowns(QUEUE, {TIMEOUT: UNKNOWN}, deployed_at=TUESDAY),
         {TIMEOUT: 60},
         origin=StateOrigin(etag="2"),
         failed_operation=replace(FAILURE, undeleted=undeleted),
@@ -234,15 +246,15 @@ def test_failed_deletion_explains_no_hidden_value(undeleted: Any, *, is_reported
 
 @pytest.mark.parametrize("is_accepted", [True, False])
 def test_absorbed_edit_is_reported_unless_it_was_accepted(*, is_accepted: bool) -> None:
-    before = Scan(build_record({}, cdkd_capture={TIMEOUT: 45}), {TIMEOUT: 45})
-    scan = Scan(build_record({}, cdkd_capture={TIMEOUT: 60}), {TIMEOUT: 60}, origin=StateOrigin(etag="2"))
+    before = Scan(make_record(QUEUE, {}, {TIMEOUT: 45}), {TIMEOUT: 45})
+    scan = Scan(make_record(QUEUE, {}, {TIMEOUT: 60}), {TIMEOUT: 60}, origin=StateOrigin(etag="2"))
     scan.scanner = replace(scan.scanner, accepted_captures={"It": [(TIMEOUT,)] * is_accepted})
     assert bool(diff(scan, before.build_snapshot()).result.differences) is not is_accepted
 
 
 def test_hash_of_a_value_that_was_not_read_is_kept() -> None:
     declared = {"Environment": {"Variables": {"A": UNKNOWN}}}
-    record = build_record(declared, FUNCTION)
+    record = make_record_with_unknowns(FUNCTION, declared)
     stored = diff(Scan(record, {"Environment": {"Variables": {"A": "1"}}}), None).snapshot
     snapshot = diff(Scan(record, {"Environment": UNKNOWN}), stored).snapshot
     assert stored

@@ -10,16 +10,16 @@ from typing import Any
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, Path
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.by_form.credential_positions import find_secret_value_field, is_in_secret_pair
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.by_form.names import is_credential_name, is_secret_variable
+from tests.support.scanners import make_record
 from tests.support.tables import table
 
 CANARY = "canary-in-the-clear-81"
 
-MakeRecord = Callable[..., ResourceState]
 MaskChange = Callable[..., Difference]
 
 
@@ -93,10 +93,10 @@ CREDENTIAL_CASES: list[tuple[Path, Any]] = [
     ("path", "value"), CREDENTIAL_CASES, ids=[".".join(map(str, path)) for path, _ in CREDENTIAL_CASES]
 )
 def test_plaintext_credential_is_masked_on_both_sides(
-    make_record: MakeRecord, mask_change: MaskChange, dump_text: Callable[[Any], str], path: Path, value: Any
+    mask_change: MaskChange, dump_text: Callable[[Any], str], path: Path, value: Any
 ) -> None:
     properties: Any = {path[0]: value} if len(path) == 1 else {"X": 1}
-    change = mask_change(make_record(properties), path, value, state=value)
+    change = mask_change(make_record("Test::Thing", properties), path, value, state=value)
     assert CANARY not in dump_text(change)
     assert "***" in dump_text(change.expected)
     assert "***" in dump_text(change.live)
@@ -123,33 +123,27 @@ NON_SECRET_CASES: list[tuple[Path, Any]] = [
 @pytest.mark.parametrize(
     ("path", "value"), NON_SECRET_CASES, ids=[".".join(map(str, path)) for path, _ in NON_SECRET_CASES]
 )
-def test_non_credential_is_shown(
-    make_record: MakeRecord, mask_change: MaskChange, path: Path, value: Any
-) -> None:
-    assert mask_change(make_record({"X": 1}), path, value, state=value).live == value
+def test_non_credential_is_shown(mask_change: MaskChange, path: Path, value: Any) -> None:
+    assert mask_change(make_record("Test::Thing", {"X": 1}), path, value, state=value).live == value
 
 
-def test_pair_value_is_masked_if_any_sibling_is_secret(
-    make_record: MakeRecord, mask_change: MaskChange
-) -> None:
+def test_pair_value_is_masked_if_any_sibling_is_secret(mask_change: MaskChange) -> None:
     pairs = [{"Name": "MODE", "Value": "live"}, {"Name": "API_KEY", "Value": "x"}]
-    record = make_record({"Environment": pairs})
+    record = make_record("Test::Thing", {"Environment": pairs})
     assert CANARY not in str(mask_change(record, ("Environment", 0, "Value"), CANARY).live)
-    harmless = make_record({"Environment": [{"Name": "MODE", "Value": "live"}]})
+    harmless = make_record("Test::Thing", {"Environment": [{"Name": "MODE", "Value": "live"}]})
     assert mask_change(harmless, ("Environment", 0, "Value"), "test").live == "test"
 
 
-def test_parameter_with_credential_name_is_masked(make_record: MakeRecord, mask_change: MaskChange) -> None:
-    record = make_record({"Name": "/app/db-password", "Value": "old", "Type": "String"})
+def test_parameter_with_credential_name_is_masked(mask_change: MaskChange) -> None:
+    record = make_record("Test::Thing", {"Name": "/app/db-password", "Value": "old", "Type": "String"})
     change = mask_change(record, ("Value",), CANARY)
     assert str(change.expected).startswith("***")
     assert CANARY not in str(change.live)
 
 
-def test_two_different_credentials_stay_distinguishable(
-    make_record: MakeRecord, mask_change: MaskChange
-) -> None:
-    record = make_record({"Password": "old"})
+def test_two_different_credentials_stay_distinguishable(mask_change: MaskChange) -> None:
+    record = make_record("Test::Thing", {"Password": "old"})
     change = mask_change(record, ("Password",), "new")
     assert (change.expected, change.live) == ("*** (#1)", "*** (#2)")
 
@@ -165,33 +159,35 @@ def test_two_different_credentials_stay_distinguishable(
     ids=["added", "removed", "changed", "swapped"],
 )
 def test_only_a_changed_credential_is_numbered(
-    make_record: MakeRecord,
-    mask_change: MaskChange,
-    live: list[str],
-    shown_expected: list[str],
-    shown_live: list[str],
+    mask_change: MaskChange, live: list[str], shown_expected: list[str], shown_live: list[str]
 ) -> None:
     def to_users(passwords: list[str]) -> list[dict[str, str]]:
         return [{"Password": password} for password in passwords]
 
-    change = mask_change(make_record({"Users": to_users(["one", "two"])}), ("Users",), to_users(live))
+    change = mask_change(
+        make_record("Test::Thing", {"Users": to_users(["one", "two"])}), ("Users",), to_users(live)
+    )
     assert (change.expected, change.live) == (to_users(shown_expected), to_users(shown_live))
 
 
-def test_references_and_masks_get_no_fingerprint(make_record: MakeRecord, mask_change: MaskChange) -> None:
+def test_references_and_masks_get_no_fingerprint(mask_change: MaskChange) -> None:
     reference = "{{resolve:secretsmanager:pw}}"
     change = mask_change(
-        make_record({"MasterUserPassword": reference}), ("MasterUserPassword",), "x", pw="canary"
+        make_record("Test::Thing", {"MasterUserPassword": reference}),
+        ("MasterUserPassword",),
+        "x",
+        pw="canary",
     )
     assert (change.expected, change.live) == (reference, "***")
-    change = mask_change(make_record({"MasterUserPassword": "***"}), ("MasterUserPassword",), "x")
+    change = mask_change(
+        make_record("Test::Thing", {"MasterUserPassword": "***"}), ("MasterUserPassword",), "x"
+    )
     assert (change.expected, change.live) == ("***", "***")
 
 
-def test_recorded_credential_is_redacted_everywhere(
-    make_record: MakeRecord, resolve_with: Callable[..., ResolvedBaseline]
-) -> None:
+def test_recorded_credential_is_redacted_everywhere(resolve_with: Callable[..., ResolvedBaseline]) -> None:
     record = make_record(
+        "Test::Thing",
         {
             "ClientSecret": "canary-property-1",
             "Passwords": ["canary-deep-2", {"Password": "canary-deeper-4"}],
@@ -203,8 +199,11 @@ def test_recorded_credential_is_redacted_everywhere(
     assert redactor.redact_text(text) == "*** *** *** *** arn:aws:iam::1:user/x"
 
 
-def test_absent_value_stays_absent(make_record: MakeRecord, mask_change: MaskChange) -> None:
-    assert mask_change(make_record({"X": 1}), ("Password",), CANARY, state=ABSENT).expected is ABSENT
+def test_absent_value_stays_absent(mask_change: MaskChange) -> None:
+    assert (
+        mask_change(make_record("Test::Thing", {"X": 1}), ("Password",), CANARY, state=ABSENT).expected
+        is ABSENT
+    )
 
 
 @pytest.mark.parametrize("kind", [[], {}, None, 5])

@@ -15,6 +15,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, ResourceSt
 from driftwarden.secrets import ResolvedBaseline, register_live_secrets
 from driftwarden.secrets.by_path.aliases import casefold_path, get_ignoring_case, get_substitution_targets
 from driftwarden.secrets.resolve.fetch import UnresolvedReference
+from tests.support.scanners import make_record
 from tests.support.secrets.builders import build_findings
 
 MACHINE = "AWS::StepFunctions::StateMachine"
@@ -23,7 +24,6 @@ PW = "{{resolve:secretsmanager:pw}}"
 CURRENT, OTHER = "canary-current-1", "zanary-other-2"
 UNSUPPORTED = UnresolvedReference(cause=NotComparedCause.UNRESOLVED_TOKEN, reason="nobody resolves it")
 
-MakeRecord = Callable[..., ResourceState]
 Resolve = Callable[..., ResolvedBaseline]
 
 
@@ -43,11 +43,11 @@ forms = pytest.mark.parametrize("form", FORMS.values(), ids=FORMS.keys())
 
 
 def build_state_machine(
-    make_record: MakeRecord, form: Callable[[Any], dict[str, Any]], substitution: Any, **more: Any
+    form: Callable[[Any], dict[str, Any]], substitution: Any, **more: Any
 ) -> ResourceState:
     template = {**form(build_definition("Bearer ${Password}", Comment="for ${Shop}")), "RoleArn": "r"}
     names = {"DefinitionSubstitutions": {"Password": substitution, "Shop": "the shop"}}
-    return make_record({**template, **names}, resource_type=MACHINE, **more)
+    return make_record(MACHINE, {**template, **names}, **more)
 
 
 def build_live(password: str, **more: Any) -> dict[str, Any]:
@@ -63,10 +63,8 @@ def get_masked_changes(
 
 
 @forms
-def test_definition_contains_resolved_secret(
-    make_record: MakeRecord, resolve_with: Resolve, form: Any
-) -> None:
-    record = build_state_machine(make_record, form, PW)
+def test_definition_contains_resolved_secret(resolve_with: Resolve, form: Any) -> None:
+    record = build_state_machine(form, PW)
     baseline = resolve_with(record, pw=CURRENT)
     assert get_masked_changes(record, baseline, build_live(f"Bearer {CURRENT}")) == ()
     (document,) = (baseline.values[name] for name in form(None))
@@ -77,9 +75,9 @@ def test_definition_contains_resolved_secret(
 
 @forms
 def test_rotated_secret_in_definition_is_masked_drift(
-    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any, form: Any
+    resolve_with: Resolve, dump_text: Any, form: Any
 ) -> None:
-    record = build_state_machine(make_record, form, PW)
+    record = build_state_machine(form, PW)
     result = get_masked_changes(record, resolve_with(record, pw=CURRENT), build_live(f"Bearer {OTHER}"))
     ((path, state, aws),) = [(change.path[1:], change.expected, change.live) for change in result]
     assert (path, state, aws) == (("States", "Call", "Parameters", "Auth"), f"Bearer {PW}", "***")
@@ -88,8 +86,8 @@ def test_rotated_secret_in_definition_is_masked_drift(
 
 
 @forms
-def test_other_definition_edit_is_shown(make_record: MakeRecord, resolve_with: Resolve, form: Any) -> None:
-    record = build_state_machine(make_record, form, PW)
+def test_other_definition_edit_is_shown(resolve_with: Resolve, form: Any) -> None:
+    record = build_state_machine(form, PW)
     for password in (CURRENT, OTHER):
         result = get_masked_changes(
             record, resolve_with(record, pw=CURRENT), build_live(f"Bearer {password}", StartAt="Other")
@@ -99,10 +97,8 @@ def test_other_definition_edit_is_shown(make_record: MakeRecord, resolve_with: R
 
 @forms
 @pytest.mark.parametrize("extra", [{"TimeoutSeconds": 5}, {"Comment": "by hand"}])
-def test_key_added_to_definition_is_drift(
-    make_record: MakeRecord, resolve_with: Resolve, form: Any, extra: dict[str, Any]
-) -> None:
-    record = build_state_machine(make_record, form, PW)
+def test_key_added_to_definition_is_drift(resolve_with: Resolve, form: Any, extra: dict[str, Any]) -> None:
+    record = build_state_machine(form, PW)
     aws = build_live(f"Bearer {CURRENT}")
     aws["Definition"] |= extra
     assert [
@@ -112,10 +108,8 @@ def test_key_added_to_definition_is_drift(
 
 @forms
 @pytest.mark.parametrize("resolution", [CURRENT, UNSUPPORTED])
-def test_secret_removed_from_definition_is_drift(
-    make_record: MakeRecord, resolve_with: Resolve, form: Any, resolution: Any
-) -> None:
-    record = build_state_machine(make_record, form, PW)
+def test_secret_removed_from_definition_is_drift(resolve_with: Resolve, form: Any, resolution: Any) -> None:
+    record = build_state_machine(form, PW)
     aws = build_live("")
     del aws["Definition"]["States"]["Call"]["Parameters"]["Auth"]
     (change,) = get_masked_changes(record, resolve_with(record, pw=resolution), aws)
@@ -125,9 +119,9 @@ def test_secret_removed_from_definition_is_drift(
 
 @forms
 def test_definition_returned_as_string_is_equivalent(
-    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any, form: Any
+    resolve_with: Resolve, dump_text: Any, form: Any
 ) -> None:
-    record = build_state_machine(make_record, form, PW)
+    record = build_state_machine(form, PW)
     baseline = resolve_with(record, pw=CURRENT)
 
     def build_live_properties(password: str) -> dict[str, Any]:
@@ -155,9 +149,9 @@ MASKED = {"no_echo_leaves": (("DefinitionSubstitutions", "Password"),)}
     ],
 )
 def test_unknown_substitution_is_skipped_with_reason(
-    make_record: MakeRecord, resolve_with: Resolve, form: Any, substitution: Any, more: Any
+    resolve_with: Resolve, form: Any, substitution: Any, more: Any
 ) -> None:
-    record = build_state_machine(make_record, form, substitution, **more)
+    record = build_state_machine(form, substitution, **more)
     baseline = resolve_with(record, pw=UNSUPPORTED)
     aws = build_live(f"Bearer {OTHER}")
     assert get_masked_changes(record, baseline, aws) == ()
@@ -169,20 +163,18 @@ def test_unknown_substitution_is_skipped_with_reason(
 
 
 @forms
-def test_fully_masked_substitutions_skip_all_variables(
-    make_record: MakeRecord, resolve_with: Resolve, form: Any
-) -> None:
+def test_fully_masked_substitutions_skip_all_variables(resolve_with: Resolve, form: Any) -> None:
     template = {**form(build_definition("Bearer ${Password}")), "DefinitionSubstitutions": "***"}
-    record = make_record(template, resource_type=MACHINE, no_echo_leaves=(("DefinitionSubstitutions",),))
+    record = make_record(MACHINE, template, no_echo_leaves=(("DefinitionSubstitutions",),))
     baseline = resolve_with(record)
     assert get_masked_changes(record, baseline, {"Definition": build_definition(f"Bearer {OTHER}")}) == ()
     assert baseline.cause is NotComparedCause.UNRESOLVED_TOKEN
 
 
-def test_unquoted_variable_is_substituted(make_record: MakeRecord, resolve_with: Resolve) -> None:
+def test_unquoted_variable_is_substituted(resolve_with: Resolve) -> None:
     text = '{"StartAt": "A", "TimeoutSeconds": ${Seconds}, "Comment": "${Password}"}'
     names = {"Seconds": PW, "Password": "plain"}
-    record = make_record({"DefinitionString": text, "DefinitionSubstitutions": names}, resource_type=MACHINE)
+    record = make_record(MACHINE, {"DefinitionString": text, "DefinitionSubstitutions": names})
     baseline = resolve_with(record, pw="300")
     aws = {"Definition": {"StartAt": "A", "TimeoutSeconds": 300, "Comment": "plain"}}
     assert get_masked_changes(record, baseline, aws) == ()
@@ -191,9 +183,9 @@ def test_unquoted_variable_is_substituted(make_record: MakeRecord, resolve_with:
     assert change.live == "***"
 
 
-def test_definition_without_secrets_stays_a_string(make_record: MakeRecord, resolve_with: Resolve) -> None:
+def test_definition_without_secrets_stays_a_string(resolve_with: Resolve) -> None:
     template = {"DefinitionString": '{"Resource": "${Task}"}', "DefinitionSubstitutions": {"Task": "arn:f"}}
-    record = make_record(template, resource_type=MACHINE)
+    record = make_record(MACHINE, template)
     baseline = resolve_with(record)
     assert baseline.values["DefinitionString"] == '{"Resource": "arn:f"}'
     for aws in ({"DefinitionString": '{"Resource":"arn:f"}'}, {"Definition": {"Resource": "arn:f"}}):
@@ -204,12 +196,10 @@ def test_definition_without_secrets_stays_a_string(make_record: MakeRecord, reso
 @forms
 @pytest.mark.parametrize("substitution", [PW, "***"])
 def test_captured_plaintext_is_masked(
-    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any, form: Any, substitution: str
+    resolve_with: Resolve, dump_text: Any, form: Any, substitution: str
 ) -> None:
     more = MASKED if substitution == "***" else {}
-    record = build_state_machine(
-        make_record, form, substitution, observed=build_live(f"Bearer {CURRENT}"), **more
-    )
+    record = build_state_machine(form, substitution, observed=build_live(f"Bearer {CURRENT}"), **more)
     baseline = resolve_with(record, pw="canary-new-3")
     assert get_masked_changes(record, baseline, build_live(f"Bearer {CURRENT}")) == ()
     aws = build_live(f"Bearer {OTHER}", StartAt="Other")
@@ -226,11 +216,9 @@ def test_captured_plaintext_is_masked(
     assert "Other" in dump_text(whole)
 
 
-def test_s3_definition_with_secret_substitution_is_fully_masked(
-    make_record: MakeRecord, resolve_with: Resolve
-) -> None:
+def test_s3_definition_with_secret_substitution_is_fully_masked(resolve_with: Resolve) -> None:
     template = {"DefinitionS3Location": {"Bucket": "b"}, "DefinitionSubstitutions": {"Password": PW}}
-    record = make_record(template, resource_type=MACHINE)
+    record = make_record(MACHINE, template)
     baseline = resolve_with(record, pw=CURRENT)
     (masked,) = build_findings(
         [Difference(path=("Definition",), live=build_definition(OTHER))], baseline, record
@@ -243,9 +231,9 @@ POLICY = {"Version": "2012-10-17", "Statement": [{"Sid": PW, "Effect": "Allow", 
 
 @pytest.mark.parametrize("policy", [POLICY, json.dumps(POLICY)], ids=["object", "text"])
 def test_document_is_masked_as_string_and_as_object(
-    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any, policy: Any
+    resolve_with: Resolve, dump_text: Any, policy: Any
 ) -> None:
-    record = make_record({"KeyPolicy": policy, "Description": "d"}, resource_type=KEY)
+    record = make_record(KEY, {"KeyPolicy": policy, "Description": "d"})
     baseline = resolve_with(record, pw=CURRENT)
 
     def build_key_policy(sid: str, action: str = "kms:*") -> dict[str, Any]:
@@ -265,10 +253,8 @@ def test_document_is_masked_as_string_and_as_object(
 
 
 @pytest.mark.parametrize("policy", [POLICY, json.dumps(POLICY)], ids=["object", "text"])
-def test_unresolved_reference_hides_no_other_edit(
-    make_record: MakeRecord, resolve_with: Resolve, policy: Any
-) -> None:
-    record = make_record({"KeyPolicy": policy}, resource_type=KEY)
+def test_unresolved_reference_hides_no_other_edit(resolve_with: Resolve, policy: Any) -> None:
+    record = make_record(KEY, {"KeyPolicy": policy})
     baseline = resolve_with(record, pw=UNSUPPORTED)
     statement = {"Sid": OTHER, "Effect": "Allow", "Action": "kms:*"}
     assert get_masked_changes(record, baseline, {"KeyPolicy": {**POLICY, "Statement": [statement]}}) == ()
@@ -280,10 +266,8 @@ ENVIRONMENT = {"Environment": {"variables": {"KEY": PW, "MODE": "a"}}}
 FUNCTION = "AWS::Lambda::Function"
 
 
-def test_mask_ignores_case_of_schema_fields(
-    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any
-) -> None:
-    record = make_record(ENVIRONMENT, resource_type=FUNCTION)
+def test_mask_ignores_case_of_schema_fields(resolve_with: Resolve, dump_text: Any) -> None:
+    record = make_record(FUNCTION, ENVIRONMENT)
     baseline = resolve_with(record, pw=CURRENT)
     aws = {"Environment": {"Variables": {"KEY": CURRENT, "MODE": "a"}}}
     assert get_masked_changes(record, baseline, aws) == ()
@@ -295,14 +279,12 @@ def test_mask_ignores_case_of_schema_fields(
     assert "'MODE': 'a'" in dump_text(masked)
 
 
-def test_no_echo_path_ignores_case_of_schema_fields(
-    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any
-) -> None:
+def test_no_echo_path_ignores_case_of_schema_fields(resolve_with: Resolve, dump_text: Any) -> None:
     captured = {"Environment": {"Variables": {"KEY": CURRENT, "MODE": "a"}}}
     record = make_record(
+        FUNCTION,
         {"Environment": {"variables": {"KEY": "***", "MODE": "a"}}},
         captured,
-        resource_type=FUNCTION,
         no_echo_leaves=(("Environment", "variables", "KEY"),),
     )
     baseline = resolve_with(record)
@@ -317,10 +299,10 @@ def test_no_echo_path_ignores_case_of_schema_fields(
     assert CURRENT not in masked + dump_text(baseline.display_values)
 
 
-def test_user_map_keys_are_case_sensitive(make_record: MakeRecord, resolve_with: Resolve) -> None:
+def test_user_map_keys_are_case_sensitive(resolve_with: Resolve) -> None:
     template = {"Environment": {"Variables": {"KEY": "***", "key": "a"}}}
     leaves = (("Environment", "Variables", "KEY"),)
-    record = make_record(template, resource_type=FUNCTION, no_echo_leaves=leaves)
+    record = make_record(FUNCTION, template, no_echo_leaves=leaves)
     baseline = resolve_with(record)
     assert baseline.values["Environment"]["Variables"] == {"KEY": UNKNOWN, "key": "a"}
 

@@ -13,13 +13,12 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import ResourceState
 from driftwarden.secrets import Redactor, ResolvedBaseline, register_live_secrets
 from driftwarden.secrets.by_value.parts import extract_interpolated_secrets, split_secret
 from driftwarden.secrets.output.collect import collect_recorded_credentials
+from tests.support.scanners import make_record
 from tests.support.tables import table
 
-MakeRecord = Callable[..., ResourceState]
 Resolve = Callable[..., ResolvedBaseline]
 
 SECRET = 'kanari é<"9f2>&ü/x'
@@ -132,10 +131,8 @@ def test_interpolated_secrets_are_extracted(recorded: Any, other: Any, parts: li
     assert list(extract_interpolated_secrets(recorded, other)) == parts
 
 
-def test_old_interpolated_secret_is_redacted_elsewhere(
-    make_record: MakeRecord, resolve_with: Resolve
-) -> None:
-    record = make_record({"URL": f"postgres://u:{REF}@h", "Note": "x"})
+def test_old_interpolated_secret_is_redacted_elsewhere(resolve_with: Resolve) -> None:
+    record = make_record("Test::Thing", {"URL": f"postgres://u:{REF}@h", "Note": "x"})
     baseline = resolve_with(record, **{"prod/db": "unused"})
     register_live_secrets({"URL": "postgres://u:kanari-old-7c1@h", "Note": "x"}, record, baseline)
     assert baseline.redactor.redact_text("it was kanari-old-7c1") == "it was ***"
@@ -152,15 +149,17 @@ def test_old_interpolated_secret_is_redacted_elsewhere(
 )
 @pytest.mark.parametrize("state_field", ["observed", "attributes"])
 def test_captured_value_at_reference_path_is_collected(
-    make_record: MakeRecord, state_field: str, template: Any, captured: Any
+    state_field: str, template: Any, captured: Any
 ) -> None:
     assert "kanari-captured-1" in collect_recorded_credentials(
-        make_record(template, **{state_field: captured})
+        make_record("Test::Thing", template, **{state_field: captured})
     )
 
 
-def test_captured_username_is_not_collected(make_record: MakeRecord) -> None:
-    record = make_record({"MasterUsername": USER_REF}, observed={"MasterUsername": "svc-orders-reader-81"})
+def test_captured_username_is_not_collected() -> None:
+    record = make_record(
+        "Test::Thing", {"MasterUsername": USER_REF}, {"MasterUsername": "svc-orders-reader-81"}
+    )
     assert collect_recorded_credentials(record) == []
 
 

@@ -29,7 +29,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, Outcome, SecretText, Severity, SeverityLevel, StackRef
 from driftwarden.secrets import Redactor, ResolvedBaseline, build_finding
 from driftwarden.secrets.text.entropy import is_distinctive
-from tests.support.secrets.builders import build_record
+from tests.support.scanners import make_record
 from tests.support.tables import table
 
 CANARY = 'can/ary "q" +7é'
@@ -157,7 +157,9 @@ def test_report_is_redacted_except_logical_ids() -> None:
         live={"k": secret},
         suppression=Suppression(kind=SuppressionKind.RULE, reason=f"because {secret}"),
     )
-    finding = build_finding(difference, ResolvedBaseline(values={}, redactor=redactor), build_record({}))
+    finding = build_finding(
+        difference, ResolvedBaseline(values={}, redactor=redactor), make_record("Test::Thing")
+    )
     gap = Gap(path=("Tags", secret), cause=GapCause.MASKED)
     resource = ResourceResult(
         logical_id=secret,

@@ -12,10 +12,10 @@ from driftwarden.core.model import ResourceState
 from driftwarden.secrets import ResolvedBaseline, redact_request_values, register_live_secrets
 from driftwarden.secrets.output.collect import collect_recorded_credentials
 from driftwarden.secrets.resolve.baseline import resolve_baseline
-from tests.support.secrets.builders import FakeResolver, build_record, build_state
+from tests.support.scanners import make_record
+from tests.support.secrets.builders import FakeResolver, build_state
 from tests.support.tables import table
 
-MakeRecord = Callable[..., ResourceState]
 Resolve = Callable[..., ResolvedBaseline]
 CANARY = "canary-value-9d1"
 OTHER = "canary-value-2e8"
@@ -34,8 +34,8 @@ REF = "{{resolve:secretsmanager:one}}"
         {"Document": json.dumps({"a": [{"Password": CANARY}]})},
     ],
 )
-def test_plaintext_credential_is_collected(make_record: MakeRecord, properties: Any) -> None:
-    assert collect_recorded_credentials(make_record(properties)) == [CANARY]
+def test_plaintext_credential_is_collected(properties: Any) -> None:
+    assert collect_recorded_credentials(make_record("Test::Thing", properties)) == [CANARY]
 
 
 @pytest.mark.parametrize(
@@ -50,8 +50,8 @@ def test_plaintext_credential_is_collected(make_record: MakeRecord, properties: 
         {"Description": CANARY},
     ],
 )
-def test_references_and_non_secrets_are_not_collected(make_record: MakeRecord, properties: Any) -> None:
-    assert collect_recorded_credentials(make_record(properties)) == []
+def test_references_and_non_secrets_are_not_collected(properties: Any) -> None:
+    assert collect_recorded_credentials(make_record("Test::Thing", properties)) == []
 
 
 @pytest.mark.parametrize("name", ["***", REF, f"app-{REF}"])
@@ -59,10 +59,8 @@ def test_references_and_non_secrets_are_not_collected(make_record: MakeRecord, p
     "physical_id",
     [CANARY, f"https://sqs/123456789012/{CANARY}", f"arn:aws:sns:eu-west-1:1:{CANARY}", f"a|{CANARY}"],
 )
-def test_physical_id_derived_from_secret_is_collected(
-    make_record: MakeRecord, name: str, physical_id: str
-) -> None:
-    record = make_record({"QueueName": name}, physical_id=physical_id)
+def test_physical_id_derived_from_secret_is_collected(name: str, physical_id: str) -> None:
+    record = make_record("Test::Thing", {"QueueName": name}, physical_id=physical_id)
     assert CANARY in collect_recorded_credentials(record)
 
 
@@ -76,16 +74,16 @@ def test_physical_id_derived_from_secret_is_collected(
     ],
 )
 def test_live_value_at_secret_path_is_redacted_everywhere(
-    make_record: MakeRecord, resolve_with: Resolve, recorded: Any, live: Any
+    resolve_with: Resolve, recorded: Any, live: Any
 ) -> None:
-    record = make_record(recorded)
+    record = make_record("Test::Thing", recorded)
     baseline = resolve_with(record, one=OTHER)
     register_live_secrets(live, record, baseline)
     assert baseline.redactor.redact_text(f"it said {CANARY}.") == "it said ***."
 
 
-def test_unpaired_list_element_is_not_collected(make_record: MakeRecord, resolve_with: Resolve) -> None:
-    record = make_record({"Command": ["--token", REF]})
+def test_unpaired_list_element_is_not_collected(resolve_with: Resolve) -> None:
+    record = make_record("Test::Thing", {"Command": ["--token", REF]})
     baseline = resolve_with(record, one=OTHER)
     register_live_secrets({"Command": ["--token", "--another-flag"]}, record, baseline)
     assert baseline.redactor.redact_text("--another-flag") == "--another-flag"
@@ -102,10 +100,8 @@ def test_unpaired_list_element_is_not_collected(make_record: MakeRecord, resolve
         ({"Value": "***"}, {"Value": CANARY}),
     ],
 )
-def test_request_values_are_redacted_from_error(
-    make_record: MakeRecord, resolve_with: Resolve, recorded: Any, sent: Any
-) -> None:
-    record = make_record(recorded, resource_type="AWS::Lambda::Function")
+def test_request_values_are_redacted_from_error(resolve_with: Resolve, recorded: Any, sent: Any) -> None:
+    record = make_record("Lambda::Function", recorded)
     message = redact_request_values(
         f"Invalid request: {json.dumps(json.dumps(sent))}", sent, record, resolve_with(record, one=OTHER)
     )
@@ -120,19 +116,31 @@ TOKEN = "9f2c41d7b0e35a68c1d4"
 @table(
     "record, collected",
     {
-        "in a map key": (build_record({f"https://ann:{CANARY}@host": 1}), {CANARY}),
-        "shared secret": (build_record({"StringEquals": {"aws:Referer": CANARY}}), {CANARY}),
-        "argument": (build_record({"Command": ["--password", CANARY]}), {CANARY}),
-        "reference in a list": (build_record({"Tokens": [REF]}), set()),
-        "key in a JSON text": (build_record({"Text": json.dumps({"ApiKeys": {TOKEN: "ann"}})}), {TOKEN}),
-        "list in a list": (build_record({"Steps": [[{"Password": CANARY}]]}), {CANARY}),
-        "value of an API key": (build_record({"Value": CANARY}, resource_type=API_KEY), {CANARY}),
-        "API key without a value": (build_record({"Name": "a"}, resource_type=API_KEY), set()),
-        "value of another type": (build_record({"Value": CANARY}), set()),
-        "observed NoEcho value": (build_record({}, {"A": CANARY}, no_echo_leaves=(("A",), ("B",))), {CANARY}),
-        "NoEcho value inside a name": (build_record({}, no_echo_leaves=(("Domain", "Key"),)), set()),
-        "plain name beside a secret": (build_record({"Name": "a", "Value": REF}), set()),
-        "text beside a plain object": (build_record({"A": [REF, {"B": "b"}]}, {"A": [CANARY]}), set()),
+        "in a map key": (make_record("Test::Thing", {f"https://ann:{CANARY}@host": 1}), {CANARY}),
+        "shared secret": (make_record("Test::Thing", {"StringEquals": {"aws:Referer": CANARY}}), {CANARY}),
+        "argument": (make_record("Test::Thing", {"Command": ["--password", CANARY]}), {CANARY}),
+        "reference in a list": (make_record("Test::Thing", {"Tokens": [REF]}), set()),
+        "key in a JSON text": (
+            make_record("Test::Thing", {"Text": json.dumps({"ApiKeys": {TOKEN: "ann"}})}),
+            {TOKEN},
+        ),
+        "list in a list": (make_record("Test::Thing", {"Steps": [[{"Password": CANARY}]]}), {CANARY}),
+        "value of an API key": (make_record(API_KEY, {"Value": CANARY}), {CANARY}),
+        "API key without a value": (make_record(API_KEY, {"Name": "a"}), set()),
+        "value of another type": (make_record("Test::Thing", {"Value": CANARY}), set()),
+        "observed NoEcho value": (
+            make_record("Test::Thing", {}, {"A": CANARY}, no_echo_leaves=(("A",), ("B",))),
+            {CANARY},
+        ),
+        "NoEcho value inside a name": (
+            make_record("Test::Thing", no_echo_leaves=(("Domain", "Key"),)),
+            set(),
+        ),
+        "plain name beside a secret": (make_record("Test::Thing", {"Name": "a", "Value": REF}), set()),
+        "text beside a plain object": (
+            make_record("Test::Thing", {"A": [REF, {"B": "b"}]}, {"A": [CANARY]}),
+            set(),
+        ),
     },
 )
 def test_recorded_secrets(record: ResourceState, collected: set[str]) -> None:
@@ -181,7 +189,7 @@ UNNAMED = [{"Text": REF}, {"Text": "recorded-text"}]
 def test_live_value_at_a_secret_path(
     recorded: Any, live: Any, is_collected: bool, is_masked_in_errors: bool
 ) -> None:
-    record = build_record({"A": recorded})
+    record = make_record("Test::Thing", {"A": recorded})
     baseline = resolve(record)
     assert (CANARY in str(register_live_secrets({"A": live}, record, baseline))) is is_collected
     message = redact_request_values(f"{live} is not valid", {"A": live}, record, baseline)
@@ -200,7 +208,7 @@ def test_live_value_at_a_secret_path(
     },
 )
 def test_former_value_of_a_secret_key(recorded: Any, live: Any, is_collected: bool) -> None:
-    record = build_record({"A": recorded, "B": REF})
+    record = make_record("Test::Thing", {"A": recorded, "B": REF})
     baseline = resolve(record)
     register_live_secrets({"A": live}, record, baseline)
     assert (baseline.redactor.redact(CANARY) == "***") is is_collected
@@ -216,7 +224,9 @@ def test_former_value_of_a_secret_key(recorded: Any, live: Any, is_collected: bo
     },
 )
 def test_no_echo_value_is_masked_elsewhere(value: str, is_masked: bool) -> None:
-    record = build_record({"A": "***", "Stage": "prod"}, no_echo_leaves=(("A",),), no_echo_patterns=(REF,))
+    record = make_record(
+        "Test::Thing", {"A": "***", "Stage": "prod"}, no_echo_leaves=(("A",),), no_echo_patterns=(REF,)
+    )
     baseline = resolve(record)
     register_live_secrets({"A": value}, record, baseline)
     assert (baseline.redactor.redact(value) == "***") is is_masked

@@ -6,14 +6,12 @@ from typing import Any
 
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.secrets.output.declaration_hashes import hash_declaration, hash_value
-from tests.support.secrets.builders import build_record
+from tests.support.scanners import make_record
 from tests.support.tables import table
 
 
 def make_function(**properties: Any) -> ResourceState:
-    return build_record(
-        properties, resource_type="AWS::Lambda::Function", stack_tags={"team": "a", "Tags": "b"}
-    )
+    return make_record("Lambda::Function", properties, stack_tags={"team": "a", "Tags": "b"})
 
 
 TAG = {"Key": "team", "Value": "own"}
@@ -43,7 +41,7 @@ def test_hash_covers_the_declared_part(record: ResourceState, path: Path, declar
         "no source": (make_function(), ("CodeSha256",)),
         "property named like a stack tag": (make_function(), ("Tags",)),
         "field named like a stack tag": (make_function(), ("Environment", "team")),
-        "unknown type": (build_record({}), ("A",)),
+        "unknown type": (make_record("Test::Thing"), ("A",)),
     },
 )
 def test_undeclared_value_has_no_hash(record: ResourceState, path: Path) -> None:

@@ -26,7 +26,8 @@ from driftwarden.secrets.output.findings import (
 )
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.baseline import resolve_baseline
-from tests.support.secrets.builders import FakeResolver, build_record, build_state
+from tests.support.scanners import make_record
+from tests.support.secrets.builders import FakeResolver, build_state
 from tests.support.tables import table
 
 REF = "{{resolve:secretsmanager:pw}}"
@@ -41,7 +42,7 @@ PRINTED: Any = ("***~2",)
 
 
 def resolve(**properties: Any) -> tuple[ResolvedBaseline, ResourceState]:
-    record = build_record({"Description": REF, **properties}, resource_type="AWS::IAM::Role")
+    record = make_record("IAM::Role", {"Description": REF, **properties})
     return resolve_baseline(record, build_state(record), FakeResolver({REF: SECRET})), record
 
 
@@ -85,7 +86,7 @@ def test_key_shows_no_more_than_its_element(properties: Properties, difference: 
 
 
 def test_masked_rule_without_a_key_gets_the_mask_as_its_key() -> None:
-    record = build_record({}, resource_type="AWS::EC2::SecurityGroup")
+    record = make_record("EC2::SecurityGroup")
     rule = Difference(
         path=("SecurityGroupIngress", "tcp:22"),
         live={"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "10.0.0.0/8"},
@@ -106,7 +107,7 @@ def test_masked_rule_without_a_key_gets_the_mask_as_its_key() -> None:
     },
 )
 def test_expected_value(baseline: ResolvedBaseline, value: Any, shown: Any) -> None:
-    assert mask_value(("A",), value, baseline, build_record({}), is_expected=True) == shown
+    assert mask_value(("A",), value, baseline, make_record("Test::Thing"), is_expected=True) == shown
 
 
 PASSWORD = Difference(path=("Password",), live=NEW_SECRET)

@@ -8,7 +8,8 @@ from driftwarden.core.model import Properties
 from driftwarden.secrets.by_path.mask import apply_mask
 from driftwarden.secrets.output.moved import mask_moved_secrets
 from driftwarden.secrets.resolve.baseline import resolve_baseline
-from tests.support.secrets.builders import FakeResolver, build_record, build_state
+from tests.support.scanners import make_record
+from tests.support.secrets.builders import FakeResolver, build_state
 from tests.support.tables import table
 
 MOVED = "12345"
@@ -72,7 +73,7 @@ def test_secret_does_not_move_to_or_from_a_field_of_the_schema(
 
 
 def show(recorded: Properties, live: Properties) -> str:
-    record = build_record(recorded, resource_type="AWS::Lambda::Function")
+    record = make_record("Lambda::Function", recorded)
     baseline = resolve_baseline(record, build_state(record), FakeResolver({}))
     return str(apply_mask(live, mask_moved_secrets(baseline, record.resource_type, live).mask))
 
@@ -85,6 +86,6 @@ def show(recorded: Properties, live: Properties) -> str:
     },
 )
 def test_mask_stays_as_it_is(recorded: Properties, live: Properties) -> None:
-    record = build_record(recorded, resource_type="AWS::StepFunctions::StateMachine")
+    record = make_record("StepFunctions::StateMachine", recorded)
     baseline = resolve_baseline(record, build_state(record), FakeResolver({}))
     assert mask_moved_secrets(baseline, record.resource_type, live).mask == baseline.mask

@@ -6,7 +6,7 @@ import pytest
 
 from driftwarden.core.model import Properties
 from driftwarden.secrets.output.physical_ids import mask_physical_id
-from tests.support.secrets.builders import build_record
+from tests.support.scanners import make_record
 from tests.support.tables import table
 
 REF = "{{resolve:secretsmanager:name}}"
@@ -26,11 +26,14 @@ REF = "{{resolve:secretsmanager:name}}"
     },
 )
 def test_own_name(kind: str, properties: Properties, physical_id: str, is_masked: bool) -> None:
-    record = build_record(properties, resource_type=f"AWS::{kind}", physical_id=physical_id)
+    record = make_record(kind, properties, physical_id=physical_id)
     assert (mask_physical_id(record, {}) == "***") is is_masked
 
 
 @pytest.mark.parametrize(("parent_id", "shown"), [("blue", "***"), ("red", "blue/child"), ("", "blue/child")])
 def test_secret_name_of_a_dependency(parent_id: str, shown: str) -> None:
-    child = build_record({}, physical_id="blue/child", dependencies=("Parent", "Missing"))
-    assert mask_physical_id(child, {"Parent": build_record({"Name": REF}, physical_id=parent_id)}) == shown
+    child = make_record("Test::Thing", physical_id="blue/child", dependencies=("Parent", "Missing"))
+    assert (
+        mask_physical_id(child, {"Parent": make_record("Test::Thing", {"Name": REF}, physical_id=parent_id)})
+        == shown
+    )

@@ -8,7 +8,7 @@ from typing import Any
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.state_policy import check_state_write
-from tests.support.secrets.builders import build_record
+from tests.support.scanners import make_record
 from tests.support.tables import table
 
 REF = "{{resolve:ssm:a}}"
@@ -18,15 +18,15 @@ SECRET = "canary-value-9d1"
 @table(
     "record, is_refused",
     {
-        "plain": (build_record({"A": {"B": "a"}}), False),
-        "mask": (build_record({"A": {"B": "***"}}), True),
-        "reference above": (build_record({"A": f"a-{REF}"}), True),
-        "observed reference": (build_record({}, {"A": REF}), True),
-        "in a list": (build_record({"A": [{"C": REF}]}), True),
-        "in JSON": (build_record({"A": json.dumps({"B": "***"})}), True),
-        "elsewhere in JSON": (build_record({"A": json.dumps({"C": REF})}), False),
-        "masked key": (build_record({"A": {"***": 1}}), True),
-        "reference as a top-level key": (build_record({REF: 1}), True),
+        "plain": (make_record("Test::Thing", {"A": {"B": "a"}}), False),
+        "mask": (make_record("Test::Thing", {"A": {"B": "***"}}), True),
+        "reference above": (make_record("Test::Thing", {"A": f"a-{REF}"}), True),
+        "observed reference": (make_record("Test::Thing", {}, {"A": REF}), True),
+        "in a list": (make_record("Test::Thing", {"A": [{"C": REF}]}), True),
+        "in JSON": (make_record("Test::Thing", {"A": json.dumps({"B": "***"})}), True),
+        "elsewhere in JSON": (make_record("Test::Thing", {"A": json.dumps({"C": REF})}), False),
+        "masked key": (make_record("Test::Thing", {"A": {"***": 1}}), True),
+        "reference as a top-level key": (make_record("Test::Thing", {REF: 1}), True),
     },
 )
 def test_secret_path_is_not_overwritten(record: ResourceState, is_refused: bool) -> None:
@@ -47,4 +47,4 @@ def test_secret_path_is_not_overwritten(record: ResourceState, is_refused: bool)
 def test_secret_is_not_written(path: Path, current: Any, value: Any, is_refused: bool) -> None:
     redactor = Redactor()
     redactor.add(SECRET)
-    assert bool(check_state_write(build_record({}), path, current, value, redactor)) is is_refused
+    assert bool(check_state_write(make_record("Test::Thing"), path, current, value, redactor)) is is_refused

@@ -14,7 +14,8 @@ from driftwarden.secrets.resolve.baseline import resolve_baseline, unwrap_secret
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
 from driftwarden.secrets.resolve.resolvers import OfflineResolver
 from driftwarden.secrets.resolve.substitutions import substitute_documents
-from tests.support.secrets.builders import FakeResolver, build_record, build_state
+from tests.support.scanners import make_record
+from tests.support.secrets.builders import FakeResolver, build_state
 from tests.support.tables import table
 
 SECRET = "{{resolve:ssm:secret}}"
@@ -51,9 +52,7 @@ def resolve(record: ResourceState, **options: Any) -> ResolvedBaseline:
 )
 def test_document(recorded: Any, value: Any, is_secret: bool) -> None:
     unknown = UnknownValue(path=("Description",), reason="no event")
-    baseline = resolve(
-        build_record({"KeyPolicy": recorded}, resource_type="AWS::KMS::Key", unknown_values=(unknown,))
-    )
+    baseline = resolve(make_record("KMS::Key", {"KeyPolicy": recorded}, unknown_values=(unknown,)))
     assert baseline.values == {"KeyPolicy": value}
     assert (baseline.mask is not None) is is_secret
 
@@ -67,7 +66,7 @@ def test_document(recorded: Any, value: Any, is_secret: bool) -> None:
     },
 )
 def test_reference_in_a_key(key: str, shown: str, originals: dict[str, str]) -> None:
-    baseline = resolve(build_record({"A": {key: 1}}))
+    baseline = resolve(make_record("Test::Thing", {"A": {key: 1}}))
     assert baseline.display_values == {"A": {shown: 1}}
     assert baseline.reference_by_secret_key == originals
 
@@ -84,7 +83,7 @@ def test_reference_in_a_key(key: str, shown: str, originals: dict[str, str]) -> 
     },
 )
 def test_gap_names_what_a_user_can_fix(text: str, reason: str, is_unavailable: bool) -> None:
-    baseline = resolve(build_record({"A": text, "B": 1}))
+    baseline = resolve(make_record("Test::Thing", {"A": text, "B": 1}))
     assert [gap.reason for gap in baseline.gaps] == [reason]
     assert bool(baseline.unavailable) is is_unavailable
     assert baseline.list_unknown_paths() == (("A",),)
@@ -101,41 +100,37 @@ def test_gap_names_what_a_user_can_fix(text: str, reason: str, is_unavailable: b
 )
 def test_unknown_value(name: str, live: Properties | None, is_gap: bool, is_provisional: bool) -> None:
     unknown = UnknownValue(path=(name,), reason="no event")
-    baseline = resolve(
-        build_record({name: NOT_KNOWN}, resource_type=DATABASE, unknown_values=(unknown,)), live=live
-    )
+    baseline = resolve(make_record(DATABASE, {name: NOT_KNOWN}, unknown_values=(unknown,)), live=live)
     assert (bool(baseline.gaps), baseline.is_provisional) == (is_gap, is_provisional)
 
 
 @pytest.mark.parametrize(("password", "is_provisional"), [(SECRET, True), ("***", False)])
 def test_skipped_reference_makes_the_baseline_provisional(password: str, is_provisional: bool) -> None:
-    record = build_record({"MasterUserPassword": password}, resource_type=DATABASE)
+    record = make_record(DATABASE, {"MasterUserPassword": password})
     assert (
         resolve_baseline(record, build_state(), OfflineResolver(), live={}).is_provisional is is_provisional
     )
 
 
 def test_override_replaces_the_current_value() -> None:
-    assert resolve(build_record({"A": SECRET}), overrides={SECRET: ResolvedReference(text="old")}).values == {
-        "A": "old"
-    }
+    assert resolve(
+        make_record("Test::Thing", {"A": SECRET}), overrides={SECRET: ResolvedReference(text="old")}
+    ).values == {"A": "old"}
 
 
 def test_captured_plaintext_is_not_displayed() -> None:
-    assert resolve(build_record({"A": SECRET}, {"A": "old"})).display_values == {"A": "***"}
+    assert resolve(make_record("Test::Thing", {"A": SECRET}, {"A": "old"})).display_values == {"A": "***"}
 
 
 def test_requests_get_plain_secrets_and_no_placeholders() -> None:
-    values = resolve(build_record({"A": [SECRET], "B": "***", "C": DENIED})).template_values
+    values = resolve(make_record("Test::Thing", {"A": [SECRET], "B": "***", "C": DENIED})).template_values
     assert values == {"A": ["blue"]}
     assert type(values["A"][0]) is str
     assert unwrap_secrets({"A": ABSENT}) == {}
 
 
 def test_aliases_have_the_secrets_of_both_names() -> None:
-    baseline = resolve(
-        build_record({"Definition": {"A": SECRET}, "DefinitionString": {"B": SECRET}}, resource_type=MACHINE)
-    )
+    baseline = resolve(make_record(MACHINE, {"Definition": {"A": SECRET}, "DefinitionString": {"B": SECRET}}))
     assert apply_mask({"Definition": {"A": 1, "B": 2}}, baseline.mask) == {
         "Definition": {"A": "***", "B": "***"}
     }
@@ -170,13 +165,11 @@ SOURCE = "DefinitionSubstitutions"
     },
 )
 def test_substitution(document: Any, substitutions: Any, fields: dict[str, Any], value: Any) -> None:
-    record = build_record(
-        {"DefinitionString": document, SOURCE: substitutions}, resource_type=MACHINE, **fields
-    )
+    record = make_record(MACHINE, {"DefinitionString": document, SOURCE: substitutions}, **fields)
     assert resolve(record).values["DefinitionString"] == value
 
 
 @table("extra", {"no substitutions": {}, "all known": {SOURCE: {"a": "b"}}})
 def test_no_variable_is_missing(extra: Properties) -> None:
-    record = build_record({"DefinitionString": DOCUMENT, **extra}, resource_type=MACHINE)
+    record = make_record(MACHINE, {"DefinitionString": DOCUMENT, **extra})
     assert substitute_documents(record, record.properties).missing_variables == {}

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.model import StackState
 from driftwarden.secrets import get_required_reads
+from tests.support.scanners import make_record
 
 ARN = "arn:aws:secretsmanager:us-east-2:111122223333:secret:db-AbCdEf"
 
 
-def test_every_resolvable_reference_names_its_actions(
-    make_record: Callable[..., ResourceState], make_state: Callable[..., StackState]
-) -> None:
+def test_every_resolvable_reference_names_its_actions(make_state: Callable[..., StackState]) -> None:
     record = make_record(
+        "Lambda::Function",
         {
             "Environment": {
                 "Variables": {
@@ -24,7 +24,6 @@ def test_every_resolvable_reference_names_its_actions(
                 }
             },
         },
-        resource_type="AWS::Lambda::Function",
     )
     secret = (
         "secretsmanager:GetSecretValue",
@@ -42,14 +41,15 @@ def test_every_resolvable_reference_names_its_actions(
     ]
 
 
-def test_a_record_without_references_needs_nothing(
-    make_record: Callable[..., ResourceState], make_state: Callable[..., StackState]
-) -> None:
-    assert get_required_reads(make_state(make_record({"A": "***", "B": "{{resolve:vault:x}}"}))) == ()
+def test_a_record_without_references_needs_nothing(make_state: Callable[..., StackState]) -> None:
+    assert (
+        get_required_reads(make_state(make_record("Test::Thing", {"A": "***", "B": "{{resolve:vault:x}}"})))
+        == ()
+    )
 
 
-def test_a_reference_that_is_refused_needs_nothing(
-    make_record: Callable[..., ResourceState], make_state: Callable[..., StackState]
-) -> None:
-    state = make_state(make_record({"A": "{{resolve:ssm:/p}}"}), foreign=frozenset({"us-east-1"}))
+def test_a_reference_that_is_refused_needs_nothing(make_state: Callable[..., StackState]) -> None:
+    state = make_state(
+        make_record("Test::Thing", {"A": "{{resolve:ssm:/p}}"}), foreign=frozenset({"us-east-1"})
+    )
     assert get_required_reads(state) == ()

@@ -15,7 +15,8 @@ from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, SecretSource, UnresolvedReference
 from driftwarden.secrets.resolve.required_reads import get_needed_tokens, get_required_reads
 from driftwarden.secrets.resolve.resolvers import LiveResolver
-from tests.support.secrets.builders import build_record, build_state
+from tests.support.scanners import make_record
+from tests.support.secrets.builders import build_state
 from tests.support.tables import table
 
 REF = "{{resolve:secretsmanager:db}}"
@@ -23,7 +24,7 @@ PARAMETER = "{{resolve:ssm:db}}"
 NEW = ResolvedReference(text="canary-new-7d1")
 OLD = ResolvedReference(text="canary-old-9e2")
 DENIED = UnresolvedReference(reason="was denied")
-WRITE_ONLY = build_record({"MasterUserPassword": REF}, resource_type="AWS::RDS::DBInstance")
+WRITE_ONLY = make_record("RDS::DBInstance", {"MasterUserPassword": REF})
 DEPLOYED = datetime(2025, 1, 2, tzinfo=UTC)
 
 
@@ -53,7 +54,7 @@ def stored(monkeypatch: pytest.MonkeyPatch) -> dict[str, Resolution]:
             {},
             True,
         ),
-        "only observed": (build_record({}, {"A": REF}), {}, True),
+        "only observed": (make_record("Test::Thing", {}, {"A": REF}), {}, True),
     },
 )
 def test_needed_references(record: ResourceState, live: Properties, is_needed: bool) -> None:
@@ -86,7 +87,9 @@ def test_write_only_secret(
 
 def test_resource_without_references_starts_no_fetch() -> None:
     with patch("driftwarden.secrets.resolve.resolvers.group_into_batches") as group:
-        LiveResolver(Mock()).resolve_all(build_record({}), build_state(build_record({"A": REF})))
+        LiveResolver(Mock()).resolve_all(
+            make_record("Test::Thing"), build_state(make_record("Test::Thing", {"A": REF}))
+        )
     group.assert_not_called()
 
 
@@ -150,7 +153,7 @@ def test_earlier_version(
     stored: dict[str, Resolution], token: str, changes: dict[str, Resolution], live: list[str], is_found: bool
 ) -> None:
     stored.update(changes)
-    record = build_record({"A": token}, provenance={PARAMETER: Provenance(versions=("1",))})
+    record = make_record("Test::Thing", {"A": token}, provenance={PARAMETER: Provenance(versions=("1",))})
     assert (token in LiveResolver(Mock()).find_earlier_versions(record, build_state(), live)) is is_found
 
 

@@ -15,13 +15,13 @@ from botocore.exceptions import ClientError, EndpointConnectionError
 from moto import mock_aws
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import NotComparedCause, ResourceState, StackState
+from driftwarden.core.model import NotComparedCause, StackState
 from driftwarden.secrets import LiveResolver, resolve_baseline
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.memory.memory_aws import build_client_error
+from tests.support.scanners import make_record
 
-MakeRecord = Callable[..., ResourceState]
 MakeState = Callable[..., StackState]
 
 STACK_REGION, OTHER_REGION = "eu-west-1", "us-east-2"
@@ -39,11 +39,9 @@ def clients(monkeypatch: pytest.MonkeyPatch) -> Iterator[Clients]:
 
 
 @pytest.fixture
-def resolve_references(
-    clients: Clients, make_record: MakeRecord, make_state: MakeState
-) -> Callable[..., list[Resolution]]:
+def resolve_references(clients: Clients, make_state: MakeState) -> Callable[..., list[Resolution]]:
     def resolve(*bodies: str, **state: Any) -> list[Resolution]:
-        record = make_record({"List": [build_token(body) for body in bodies]})
+        record = make_record("Test::Thing", {"List": [build_token(body) for body in bodies]})
         results = LiveResolver(clients).resolve_all(record, make_state(record, **state))
         return [results[build_token(body)] for body in bodies]
 
@@ -235,14 +233,15 @@ def build_error(code: str) -> ClientError:
     return build_client_error(code, "Operation", message="canary-in-message")
 
 
-def test_each_secret_is_fetched_once_for_all_records_keys_and_threads(
-    make_record: MakeRecord, make_state: MakeState
-) -> None:
+def test_each_secret_is_fetched_once_for_all_records_keys_and_threads(make_state: MakeState) -> None:
     fake = FakeSecretsClient(
         {"a": '{"k": "canary-fetched-1", "l": "canary-2"}', "b": "canary-3", "c": "canary-4"}
     )
     bodies = ["a:SecretString:k", "a:SecretString:l", "a", "a:SecretString::AWSCURRENT", "b", "c"]
-    records = [make_record({"P": build_token(f"secretsmanager:{body}")}, {"P": 1}) for body in bodies * 8]
+    records = [
+        make_record("Test::Thing", {"P": build_token(f"secretsmanager:{body}")}, {"P": 1})
+        for body in bodies * 8
+    ]
     state = make_state(*records)
     resolver = LiveResolver(fake)  # type: ignore[arg-type]
     with ThreadPoolExecutor(8) as pool:
@@ -255,15 +254,14 @@ def test_each_secret_is_fetched_once_for_all_records_keys_and_threads(
     assert [call for call, _ in fake.calls] == ["batch_get_secret_value"] * 2
 
 
-def test_without_the_batch_permission_every_secret_is_read_singly(
-    make_record: MakeRecord, make_state: MakeState
-) -> None:
+def test_without_the_batch_permission_every_secret_is_read_singly(make_state: MakeState) -> None:
     fake = FakeSecretsClient(
         {"a": "canary-fetched-1", "b": "canary-2", "/p": "canary-3", "/q": "canary-4"},
         build_error("AccessDeniedException"),
     )
     record = make_record(
-        {"L": [build_token(body) for body in ("secretsmanager:a", "secretsmanager:b", "ssm:/p", "ssm:/q")]}
+        "Test::Thing",
+        {"L": [build_token(body) for body in ("secretsmanager:a", "secretsmanager:b", "ssm:/p", "ssm:/q")]},
     )
     results = LiveResolver(fake).resolve_all(record, make_state(record))  # type: ignore[arg-type]
     assert sorted(get_texts(list(results.values()))) == [
@@ -276,7 +274,7 @@ def test_without_the_batch_permission_every_secret_is_read_singly(
     assert sorted(map(str, singles)) == ["('a', {})", "('b', {})", "/p", "/q"]
 
 
-def test_bad_batch_entry_does_not_fail_the_others(make_record: MakeRecord, make_state: MakeState) -> None:
+def test_bad_batch_entry_does_not_fail_the_others(make_state: MakeState) -> None:
     values = {
         "a": "canary-fetched-1",
         "b": build_error("ResourceNotFoundException"),
@@ -284,7 +282,8 @@ def test_bad_batch_entry_does_not_fail_the_others(make_record: MakeRecord, make_
         "/q": build_error("ParameterNotFound"),
     }
     record = make_record(
-        {"L": [build_token(body) for body in ("secretsmanager:a", "secretsmanager:b", "ssm:/p", "ssm:/q")]}
+        "Test::Thing",
+        {"L": [build_token(body) for body in ("secretsmanager:a", "secretsmanager:b", "ssm:/p", "ssm:/q")]},
     )
     results = LiveResolver(FakeSecretsClient(values)).resolve_all(record, make_state(record))  # type: ignore[arg-type]
     assert [type(resolution) for resolution in results.values()] == [
@@ -295,10 +294,10 @@ def test_bad_batch_entry_does_not_fail_the_others(make_record: MakeRecord, make_
     ]
 
 
-def test_versioned_references_are_not_batched(make_record: MakeRecord, make_state: MakeState) -> None:
+def test_versioned_references_are_not_batched(make_state: MakeState) -> None:
     fake = FakeSecretsClient({"a": "canary-fetched-1", "b": "canary-2"})
     bodies = ("a", "b", "a:SecretString::AWSPREVIOUS", "b:SecretString:::v1")
-    record = make_record({"L": [build_token(f"secretsmanager:{body}") for body in bodies]})
+    record = make_record("Test::Thing", {"L": [build_token(f"secretsmanager:{body}") for body in bodies]})
     LiveResolver(fake).resolve_all(record, make_state(record))  # type: ignore[arg-type]
     singles = sorted(str(arguments) for call, arguments in fake.calls if call == "get_secret_value")
     assert singles == ["('a', {'VersionStage': 'AWSPREVIOUS'})", "('b', {'VersionId': 'v1'})"]
@@ -315,9 +314,9 @@ def test_versioned_references_are_not_batched(make_record: MakeRecord, make_stat
     ],
 )
 def test_fetch_failure_gives_actionable_reason(
-    make_record: MakeRecord, make_state: MakeState, failure: Exception, expected_text: str
+    make_state: MakeState, failure: Exception, expected_text: str
 ) -> None:
-    record = make_record({"Password": build_token("secretsmanager:a"), "Size": 1})
+    record = make_record("Test::Thing", {"Password": build_token("secretsmanager:a"), "Size": 1})
     resolved = resolve_baseline(record, make_state(record), LiveResolver(FakeSecretsClient({"a": failure})))  # type: ignore[arg-type]
     assert resolved.cause is NotComparedCause.REFUSED
     assert expected_text in resolved.reason
@@ -326,29 +325,27 @@ def test_fetch_failure_gives_actionable_reason(
     assert resolved.values["Size"] == 1
 
 
-def test_unexpected_error_propagates_to_every_caller(make_record: MakeRecord, make_state: MakeState) -> None:
-    record = make_record({"Password": build_token("secretsmanager:a")})
+def test_unexpected_error_propagates_to_every_caller(make_state: MakeState) -> None:
+    record = make_record("Test::Thing", {"Password": build_token("secretsmanager:a")})
     resolver = LiveResolver(FakeSecretsClient({"a": KeyError("broken answer")}))  # type: ignore[arg-type]
     for _ in range(2):
         with pytest.raises(KeyError):
             resolver.resolve_all(record, make_state(record))
 
 
-def test_fetched_secrets_are_registered(make_record: MakeRecord, make_state: MakeState) -> None:
+def test_fetched_secrets_are_registered(make_state: MakeState) -> None:
     fake = FakeSecretsClient({"a": "canary-fetched-1"})
     resolver = LiveResolver(fake)  # type: ignore[arg-type]
-    record = make_record({"Password": build_token("secretsmanager:a")})
+    record = make_record("Test::Thing", {"Password": build_token("secretsmanager:a")})
     resolver.resolve_all(record, make_state(record))
     assert resolver.redactor.redact_text("x canary-fetched-1") == "x ***"
 
 
-def test_a_string_parameter_is_not_masked_elsewhere(
-    clients: Clients, make_record: MakeRecord, make_state: MakeState
-) -> None:
+def test_a_string_parameter_is_not_masked_elsewhere(clients: Clients, make_state: MakeState) -> None:
     clients.retrying_client("ssm", STACK_REGION).put_parameter(
         Name="/image", Value="ami-12345", Type="String"
     )
-    record = make_record({"Image": build_token("ssm:/image")})
+    record = make_record("Test::Thing", {"Image": build_token("ssm:/image")})
     resolver = LiveResolver(clients)
     resolver.resolve_all(record, make_state(record))
     assert resolver.redactor.redact_text("ami-12345") == "ami-12345"
@@ -361,12 +358,12 @@ def test_repr_contains_no_secret(clients: Clients, resolve_references: Resolve) 
     assert "canary-fetched-1" not in repr(resolve_references("secretsmanager:a"))
 
 
-def test_stack_secrets_are_registered_without_comparison(
-    make_record: MakeRecord, make_state: MakeState
-) -> None:
+def test_stack_secrets_are_registered_without_comparison(make_state: MakeState) -> None:
     fake = FakeSecretsClient({"a": "canary-fetched-1", "b": build_error("AccessDeniedException")})
-    named = make_record({"Name": build_token("secretsmanager:a"), "Other": build_token("secretsmanager:b")})
-    key = make_record({}, attributes={"SecretAccessKey": "canary-recorded-2"})
+    named = make_record(
+        "Test::Thing", {"Name": build_token("secretsmanager:a"), "Other": build_token("secretsmanager:b")}
+    )
+    key = make_record("Test::Thing", attributes={"SecretAccessKey": "canary-recorded-2"})
     resolver = LiveResolver(fake)  # type: ignore[arg-type]
     resolver.register_stack_secrets(make_state(named, key))
     assert resolver.redactor.redact_text("canary-fetched-1 canary-recorded-2") == "*** ***"

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import Provenance, ResourceState, StackState
+from driftwarden.core.model import Provenance, StackState
 from driftwarden.secrets.text.references import (
     DynamicReference,
     RegionProblem,
@@ -17,6 +17,7 @@ from driftwarden.secrets.text.references import (
     may_contain_secrets,
     parse_reference,
 )
+from tests.support.scanners import make_record
 from tests.support.secrets.builders import build_state
 
 ARN = "arn:aws:secretsmanager:us-east-2:111122223333:secret:prod/db-AbCdEf"
@@ -115,9 +116,7 @@ def get_region(state: StackState, body: str) -> str | RegionProblem:
     return get_reference_region(parse_reference(f"{{{{resolve:{body}}}}}"), state)
 
 
-def test_region_comes_from_arn_or_stack(
-    make_state: Callable[..., StackState],
-) -> None:
+def test_region_comes_from_arn_or_stack(make_state: Callable[..., StackState]) -> None:
     state = make_state()
     assert get_region(state, f"secretsmanager:{ARN}:SecretString:pw") == "us-east-2"
     assert get_region(state, "ssm:arn:aws:ssm:us-east-1:111122223333:parameter/x") == "us-east-1"
@@ -168,10 +167,8 @@ def test_an_arn_without_a_region_counts_as_a_name(make_state: Callable[..., Stac
         ({"A": 2**70}, {}, True),
     ],
 )
-def test_quick_check_detects_possible_secrets(
-    make_record: Callable[..., ResourceState], properties: Any, extra: Any, expected: bool
-) -> None:
-    record = make_record(properties, **extra)
+def test_quick_check_detects_possible_secrets(properties: Any, extra: Any, expected: bool) -> None:
+    record = make_record("Test::Thing", properties, **extra)
     assert may_contain_secrets(record) is expected
 
 

@@ -7,13 +7,8 @@ from typing import Any
 import pytest
 
 from tests.support.memory.memory_aws import build_client_error
-from tests.support.resources.responses import (
-    ResourceReader,
-    StubResponses,
-    assert_live,
-    assert_unreadable,
-    make_record,
-)
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live, assert_unreadable
+from tests.support.scanners import make_record
 
 ALLOW = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}
 
@@ -74,10 +69,16 @@ def test_inline_policies_follow_template_order(role: StubResponses, read: Resour
 def test_sibling_policy_is_excluded(role: StubResponses, read: ResourceReader) -> None:
     siblings = {
         "Grant": make_record(
-            "Grant", "AWS::IAM::Policy", "write:app", {"PolicyName": "write", "Roles": ["app"]}
+            "IAM::Policy",
+            {"PolicyName": "write", "Roles": ["app"]},
+            logical_id="Grant",
+            physical_id="write:app",
         ),
         "Other": make_record(
-            "Other", "AWS::IAM::Policy", "admin:x", {"PolicyName": "admin", "Roles": ["other"]}
+            "IAM::Policy",
+            {"PolicyName": "admin", "Roles": ["other"]},
+            logical_id="Other",
+            physical_id="admin:x",
         ),
     }
     assert assert_live(read("AWS::IAM::Role", "app", {}, siblings))["Policies"] == [build_policy("admin")]
@@ -162,7 +163,10 @@ def test_user_is_read_without_sibling_policies(responses: StubResponses, read: R
     responses["iam:GetUserPolicy"] = lambda params: {"UserName": "ann", **build_policy(params["PolicyName"])}
     siblings = {
         "Grant": make_record(
-            "Grant", "AWS::IAM::Policy", "granted", {"PolicyName": "granted", "Users": ["ann"]}
+            "IAM::Policy",
+            {"PolicyName": "granted", "Users": ["ann"]},
+            logical_id="Grant",
+            physical_id="granted",
         )
     }
     assert assert_live(read("AWS::IAM::User", "ann", {}, siblings)) == {

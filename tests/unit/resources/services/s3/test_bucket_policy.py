@@ -8,13 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource
-from tests.support.resources.responses import (
-    ResourceReader,
-    StubResponses,
-    assert_live,
-    assert_unreadable,
-    make_record,
-)
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live, assert_unreadable
+from tests.support.scanners import make_record
 
 OAI_USER = "arn:aws:iam::cloudfront:user/CloudFront Origin Access Identity"
 
@@ -73,9 +68,9 @@ def test_origin_access_identity_is_siblings_canonical_user(
 ) -> None:
     stub_policy(responses, [build_statement({"AWS": f"{OAI_USER} ESIBLING"})])
     oai = make_record(
-        "Oai",
-        "AWS::CloudFront::CloudFrontOriginAccessIdentity",
-        "ESIBLING",
+        "CloudFront::CloudFrontOriginAccessIdentity",
+        logical_id="Oai",
+        physical_id="ESIBLING",
         attributes={"S3CanonicalUserId": "canonical-1"},
     )
     assert read_principals(read, Oai=oai) == [{"CanonicalUser": "canonical-1"}]

@@ -7,6 +7,7 @@ from typing import Any
 from driftwarden.core.model import UNKNOWN, ResourceState
 from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
 from driftwarden.scan.cloudtrail.event_sources import get_event_source
+from tests.support.scanners import make_record
 from tests.support.tables import table
 
 OWN = "111122223333"
@@ -18,13 +19,7 @@ def arn(service: str, name: str, account: str = OWN) -> str:
 
 
 def make_resource(kind: str, physical_id: str, attributes: Any = None, **properties: Any) -> ResourceState:
-    return ResourceState(
-        logical_id="A",
-        resource_type=f"AWS::{kind}",
-        physical_id=physical_id,
-        properties=properties,
-        attributes=attributes or {},
-    )
+    return make_record(kind, properties, physical_id=physical_id, attributes=attributes or {})
 
 
 QUEUE = make_resource("SQS::Queue", f"https://sqs.us-east-1.amazonaws.com/{OWN}/orders")

@@ -13,13 +13,14 @@ from driftwarden.scan.snapshots.deploys.deployment_change import DeploymentChang
 from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
 from driftwarden.scan.snapshots.values.redeclared import record_open_finding
 from driftwarden.scan.snapshots.values.template_change import TemplateChange
-from tests.support.scan.snapshots import BUCKET, FUNCTION, MONDAY, QUEUE, TIMEOUT, TUESDAY, Scan, build_record
+from tests.support.scan.snapshots import BUCKET, FUNCTION, MONDAY, QUEUE, TIMEOUT, TUESDAY, Scan
+from tests.support.scanners import make_record
 
 TASK = "AWS::ECS::TaskDefinition"
 
 
 def read(declared: Any, live: Any, kind: str = QUEUE, *, by_cdkd: bool = False, **fields: Any) -> Scan:
-    record = build_record(declared, kind, cdkd_capture=live if by_cdkd else None, **fields)
+    record = make_record(kind, declared, live if by_cdkd else None, **fields)
     return Scan(record, live, origin=StateOrigin(etag=str([declared, live])))
 
 

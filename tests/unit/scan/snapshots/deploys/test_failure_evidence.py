@@ -25,12 +25,14 @@ from tests.support.scan.snapshots import (
     FUNCTION,
     NO_KEY,
     NOW,
+    QUEUE,
     REFERENCE,
     ROLE,
     TIMEOUT,
     Scan,
-    build_record,
+    make_record_with_unknowns,
 )
+from tests.support.scanners import make_record
 
 IT = frozenset({"It"})
 NOTHING: frozenset[str] = frozenset()
@@ -39,11 +41,12 @@ DELAY = "DelaySeconds"
 
 def fail(template: Any, live: Any, *versions: Any, hasher: Any = None, **fields: Any) -> Scan:
     """Scan a resource after a failed update. `versions` are the states that the stack's events record."""
-    record = build_record(template) if isinstance(template, dict) else template
+    record = make_record_with_unknowns(QUEUE, template) if isinstance(template, dict) else template
     recorded = [RecordedVersion(records={"It": record}, recorded=NOTHING)]
     if versions:
         records = [
-            build_record(item, record.resource_type) if isinstance(item, dict) else item for item in versions
+            make_record_with_unknowns(record.resource_type, item) if isinstance(item, dict) else item
+            for item in versions
         ]
         recorded = [RecordedVersion(records={"It": item}, recorded=IT) for item in records]
     operation = FailedOperation(
@@ -84,7 +87,7 @@ class TestValues:
             (90, [], {}, "FAILED_DEPLOY"),
             (90, [], {"uncertain": NOTHING}, "NONE"),
             (90, [{TIMEOUT: UNKNOWN}], {}, "FAILED_DEPLOY"),
-            (90, [build_record({TIMEOUT: 90}, physical_id="deleted")], {}, "NONE"),
+            (90, [make_record(QUEUE, {TIMEOUT: 90}, physical_id="deleted")], {}, "NONE"),
         ],
     )
     def test_events_explain_only_the_values_that_they_show(
@@ -93,7 +96,7 @@ class TestValues:
         assert find(fail({TIMEOUT: 60}, {TIMEOUT: live}, *versions, **fields)) == evidence
 
     def test_version_that_was_not_compared_proves_nothing(self) -> None:
-        version = build_record({TIMEOUT: 45, "Setting": REFERENCE})
+        version = make_record(QUEUE, {TIMEOUT: 45, "Setting": REFERENCE})
         scan = fail({"Setting": "a"}, {TIMEOUT: 45, "Setting": "b"}, version)
         assert find(scan.report(Difference(path=("Setting",), live="b"))) == "FAILED_DEPLOY"
 
@@ -117,7 +120,7 @@ class TestValues:
         assert find(fail({TIMEOUT: 60}, {TIMEOUT: 90}, **fields), before) == evidence
 
     def test_interrupted_write_can_leave_any_value(self) -> None:
-        record = build_record({TIMEOUT: 60}, is_deployed=Answer.unknown("It failed."))
+        record = make_record(QUEUE, {TIMEOUT: 60}, is_deployed=Answer.unknown("It failed."))
         assert find(fail(record, {TIMEOUT: 90}, reached=IT), remember({TIMEOUT: 45})) == "FAILED_DEPLOY"
 
     def test_snapshot_shows_the_earlier_value_of_an_omitted_setting(self) -> None:
@@ -169,7 +172,7 @@ class TestValues:
             "driftwarden.scan.snapshots.deploys.failure_evidence.verify_code",
             lambda _, results, __: [replace(results[0], code_check=check)],
         )
-        scan = fail(build_record({}, FUNCTION), {}, {}).report(Difference(path=("CodeSha256",), live="a"))
+        scan = fail(make_record(FUNCTION), {}, {}).report(Difference(path=("CodeSha256",), live="a"))
         assert find(scan, scan.build_snapshot(correct_values=None)) == evidence
 
     @pytest.mark.parametrize(
@@ -185,9 +188,7 @@ class TestValues:
     def test_deletion_explains_only_what_it_detaches(
         self, name: str, live: Any, undeleted: Any, *, is_explained: bool
     ) -> None:
-        scan = fail(build_record({}, ROLE), {}, undeleted=undeleted).report(
-            Difference(path=(name,), live=live)
-        )
+        scan = fail(make_record(ROLE), {}, undeleted=undeleted).report(Difference(path=(name,), live=live))
         assert (find(scan) == "DETACHED_FOR_DELETION") is is_explained
 
 
@@ -209,14 +210,14 @@ class TestDeletions:
         self, source_id: str, versions: Any, fields: Any, before: Any, evidence: str
     ) -> None:
         assert (
-            find(fail(build_record({}, source_id=source_id), None, *versions, **fields), before) == evidence
+            find(fail(make_record(QUEUE, source_id=source_id), None, *versions, **fields), before) == evidence
         )
 
     @pytest.mark.parametrize(("live", "evidence"), [(45, "STACK_EVENT"), (90, "NONE")])
     def test_resource_that_is_intact_under_a_recorded_id_was_not_deleted(
         self, live: int, evidence: str
     ) -> None:
-        scan = fail({}, None, build_record({TIMEOUT: 45}, physical_id="old"))
+        scan = fail({}, None, make_record(QUEUE, {TIMEOUT: 45}, physical_id="old"))
         scan.scanner = replace(scan.scanner, live={"old": {TIMEOUT: live}})
         assert find(scan) == evidence
 
@@ -280,7 +281,7 @@ class TestFilter:
 
     @pytest.mark.parametrize(("unsettled", "paths"), [(TIMEOUT, ((TIMEOUT,),)), (DELAY, ())])
     def test_cdkd_keeps_its_uncertain_differences(self, unsettled: str, paths: Any) -> None:
-        scan = Scan(build_record({TIMEOUT: 60}, unsettled=(unsettled,)), {TIMEOUT: 45})
+        scan = Scan(make_record(QUEUE, {TIMEOUT: 60}, unsettled=(unsettled,)), {TIMEOUT: 45})
         result = exclude_failure_effects(scan.scanner, scan.result)
         assert (result.unsettled_paths, result.differences) == (paths, scan.result.differences)
 
@@ -290,7 +291,7 @@ class TestFilter:
         assert decision.verdict.name == "DIFFERS"
 
     def test_snapshot_of_a_replaced_resource_is_no_evidence(self) -> None:
-        other = Scan(build_record({TIMEOUT: 50}, physical_id="old"), {TIMEOUT: 50}).build_snapshot()
+        other = Scan(make_record(QUEUE, {TIMEOUT: 50}, physical_id="old"), {TIMEOUT: 50}).build_snapshot()
         fields: Any = {"deployment": other.deployment, "correct_values": other.correct_values}
         assert has_uncertain_values(create_filter(fail({TIMEOUT: 60}, {TIMEOUT: 45}), **fields).apply())
 

@@ -23,8 +23,9 @@ from tests.support.scan.snapshots import (
     REFERENCE,
     TIMEOUT,
     Scan,
-    build_record,
+    make_record_with_unknowns,
 )
+from tests.support.scanners import make_record
 
 PATH = (TIMEOUT,)
 
@@ -139,21 +140,26 @@ def test_partly_known_value_that_is_missing_is_left_to_the_template() -> None:
 
 
 def test_known_value_is_hashed_if_it_can_become_hidden() -> None:
-    hidden = build_record({TIMEOUT: UNKNOWN})
-    before, after = (Scan(build_record({TIMEOUT: n}, without_lookups=hidden), {TIMEOUT: n}) for n in (45, 60))
+    hidden = make_record_with_unknowns(QUEUE, {TIMEOUT: UNKNOWN})
+    before, after = (
+        Scan(make_record_with_unknowns(QUEUE, {TIMEOUT: n}, without_lookups=hidden), {TIMEOUT: n})
+        for n in (45, 60)
+    )
     changes = compare(after, compare(before))
     assert changes.differences == []
     assert compare(Scan(hidden, {TIMEOUT: 60}), changes).hashed_paths == [PATH]
 
 
 def test_value_that_is_hidden_only_now_is_hashed_too() -> None:
-    record = build_record({TIMEOUT: UNKNOWN}, without_lookups=build_record({TIMEOUT: 45}))
+    record = make_record_with_unknowns(
+        QUEUE, {TIMEOUT: UNKNOWN}, without_lookups=make_record(QUEUE, {TIMEOUT: 45})
+    )
     assert compare(Scan(record, {TIMEOUT: 45})).entries
 
 
 @pytest.mark.parametrize(("declared", "paths"), [({"DefinitionS3Location": {}}, True), ({}, False)])
 def test_definition_in_s3_is_hashed(declared: Any, *, paths: bool) -> None:
-    scan = Scan(build_record({}, "AWS::StepFunctions::StateMachine"), {"DefinitionString": "{}"}).report()
+    scan = Scan(make_record("StepFunctions::StateMachine"), {"DefinitionString": "{}"}).report()
     scan.record = replace(scan.record, properties=declared)
     assert bool(compare(scan).detects_edit) is paths
 
@@ -163,7 +169,9 @@ def test_each_copy_of_a_policy_is_compared_with_the_unedited_one() -> None:
         declared, live = (
             {"Statement": [{"Effect": "Allow", "Action": "a:b", "Resource": r}]} for r in (UNKNOWN, resource)
         )
-        return Scan(build_record({"PolicyDocument": declared}, "AWS::IAM::Policy"), {"PolicyDocument": live})
+        return Scan(
+            make_record_with_unknowns("IAM::Policy", {"PolicyDocument": declared}), {"PolicyDocument": live}
+        )
 
     scan = scan_copy("a").change(copies={"role/a": scan_copy("b").result, "role/b": scan_copy("b").result})
     changes = compare(scan, compare(scan_copy("a")))
@@ -199,7 +207,7 @@ def test_each_copy_of_a_policy_is_compared_with_the_unedited_one() -> None:
 def test_only_the_editable_unknown_fields_are_hashed(
     kind: str, declared: Any, live: Any, expected: Any
 ) -> None:
-    scan = Scan(build_record({}, kind), {})
+    scan = Scan(make_record(kind), {})
     values = index_hidden_values(
         ResourceDiffer.from_record(scan.record, declared, scan.scanner.context), declared, live
     )

@@ -14,7 +14,8 @@ from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import UNKNOWN, ForeignResource, OtherStacks, StackRef
 from driftwarden.scan.snapshots.hidden.policies import check_hidden_policies
 from driftwarden.scan.snapshots.storage.document import ForeignPolicySnapshot
-from tests.support.scan.snapshots import BY_OTHER_STACK, HASHER, NO_KEY, ROLE, Scan, build_record
+from tests.support.scan.snapshots import BY_OTHER_STACK, HASHER, NO_KEY, ROLE, Scan
+from tests.support.scanners import make_record
 
 TEAM = StackRef("Team", "us-east-1")
 Entries = dict[str, ForeignPolicySnapshot]
@@ -51,7 +52,7 @@ def check(
         owner_stack=format_stack_name(TEAM),
     )
     item = replace(item, **fields)
-    scan = Scan(build_record({}, ROLE), {}, hasher=hasher).report(item)
+    scan = Scan(make_record(ROLE), {}, hasher=hasher).report(item)
     context = replace(scan.scanner.context, other_stacks=others)
     result, entries = check_hidden_policies(scan.result, stored or {}, scan.encoder, context, scan.origins)
     return result.differences != (item,), entries

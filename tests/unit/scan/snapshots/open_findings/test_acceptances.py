@@ -15,7 +15,8 @@ from driftwarden.scan.snapshots.open_findings.acceptances import (
     iter_ended,
     list_acceptances,
 )
-from tests.support.scan.snapshots import NOW, TIMEOUT, Scan, build_record
+from tests.support.scan.snapshots import NOW, QUEUE, TIMEOUT, Scan
+from tests.support.scanners import make_record
 
 PATH = (TIMEOUT,)
 ACCEPTED = Acceptance(id="1", path=PATH, accepted_by="ann", accepted_at=NOW, value=60)
@@ -45,7 +46,7 @@ def test_acceptance_is_in_force_until_it_ends(
 def test_capture_is_accepted_only_with_the_accepted_value(
     acceptance: Acceptance, observed: Any, *, is_captured: bool
 ) -> None:
-    scan = Scan(build_record({}, cdkd_capture=observed), {}, acceptances={"It": (acceptance,)})
+    scan = Scan(make_record(QUEUE, {}, observed), {}, acceptances={"It": (acceptance,)})
     assert find_accepted_captures(scan.scanner.state) == ({"It": [PATH]} if is_captured else {})
 
 

@@ -32,13 +32,15 @@ from tests.support.scan.snapshots import (
     BY_RULE,
     HASHER,
     NO_KEY,
+    QUEUE,
     REFERENCE,
     ROLE,
     TIMEOUT,
     Scan,
     build_finding,
-    build_record,
+    make_record_with_unknowns,
 )
+from tests.support.scanners import make_record
 
 UNDONE = FindingEnd(FindingState.RESOLVED, "the edit was undone")
 EARLIER_DEPLOY = Expectation(revision="0")
@@ -110,7 +112,7 @@ class TestDecisions:
         self, expected: str, *, ends: bool
     ) -> None:
         kind = "AWS::Lightsail::Bucket"
-        record = build_record({"AccessRules": {"GetObject": UNKNOWN}}, kind)
+        record = make_record_with_unknowns(kind, {"AccessRules": {"GetObject": UNKNOWN}})
         scan = Scan(record, {"AccessRules": {"GetObject": "public"}})
         seen = Observation(expected=expected)
         end, retained = decide(
@@ -182,9 +184,11 @@ class TestDecisions:
     def test_missing_element_is_read_again_without_the_attachments(
         self, live: Any, was: Any, *, has_attachment: bool, ends: bool
     ) -> None:
-        policy = build_record({"Roles": ["it"]}, "AWS::IAM::ManagedPolicy", "Policy")
+        policy = make_record(
+            "IAM::ManagedPolicy", {"Roles": ["it"]}, logical_id="Policy", physical_id="policy"
+        )
         scan = Scan(
-            build_record({}, ROLE), {"ManagedPolicyArns": live}, siblings=[policy] * has_attachment
+            make_record(ROLE), {"ManagedPolicyArns": live}, siblings=[policy] * has_attachment
         ).report()
         scan.scanner = replace(scan.scanner, live={})  # The second read fails.
         assert bool(decide(scan, build_finding("ManagedPolicyArns.extra", was, type=ROLE))[0]) is ends
@@ -195,7 +199,7 @@ class TestDecisions:
         assert "another id" in decide(scan, build_finding("Map.***", 1, seen=seen))[0].note
 
     def test_finding_of_a_policys_copy_ends_with_its_target(self) -> None:
-        scan = Scan(build_record({"Roles": ["a"]}, "AWS::IAM::Policy"), {"Roles": ["a"]})
+        scan = Scan(make_record("IAM::Policy", {"Roles": ["a"]}), {"Roles": ["a"]})
         scan.change(copies={"role/a": scan.result})
         finding = build_finding('PolicyDocument."@role/b"', type="AWS::IAM::Policy")
         assert decide(scan, finding)[0].state is FindingState.RESOLVED
@@ -264,7 +268,7 @@ class TestRetainedDifferences:
 
 class TestEvidence:
     def hash(self, path: str, value: Any) -> Observation:
-        return Observation(hash=hash_live_value(HASHER, build_record({}), parse_path(path), value))
+        return Observation(hash=hash_live_value(HASHER, make_record(QUEUE), parse_path(path), value))
 
     def test_suppressed_difference_has_none(self) -> None:
         scan = Scan({}, {TIMEOUT: 60}).report(Difference(path=(TIMEOUT,), suppression=BY_RULE))
@@ -357,13 +361,13 @@ class TestEvidence:
 
     def test_element_that_is_its_own_key_needs_no_hash(self) -> None:
         item = Difference(path=("ManagedPolicyArns",), expected=[], live=["extra"])
-        scan = Scan(build_record({}, ROLE), {"ManagedPolicyArns": ["extra"]}).report(item)
+        scan = Scan(make_record(ROLE), {"ManagedPolicyArns": ["extra"]}).report(item)
         assert find_evidence(scan, build_finding("ManagedPolicyArns.extra", "***", type=ROLE)).previous_key
 
 
 class TestExpectations:
     def has_attachments(self, declared: Any, other: Any, **state: Any) -> bool:
-        scan = Scan(build_record(declared, ROLE), {}, siblings=[other], **state)
+        scan = Scan(make_record_with_unknowns(ROLE, declared), {}, siblings=[other], **state)
         return bool(ExpectationBuilder(scan.scanner, "").build(scan.result, ("Policies",)).attachments)
 
     @pytest.mark.parametrize(
@@ -380,7 +384,12 @@ class TestExpectations:
     def test_attachment_is_a_resource_of_the_service_that_names_this_one(
         self, declared: Any, properties: Any, kind: str, *, expected: bool
     ) -> None:
-        assert self.has_attachments(declared, build_record(properties, kind, "Other")) is expected
+        assert (
+            self.has_attachments(
+                declared, make_record_with_unknowns(kind, properties, logical_id="Other", physical_id="other")
+            )
+            is expected
+        )
 
     def test_attachment_can_be_in_another_stack(self) -> None:
         policy = ForeignResource(
@@ -392,16 +401,18 @@ class TestExpectations:
         )
         others: Any = OtherStacks()
         others.find_by_type = lambda *_: iter([policy])
-        assert self.has_attachments({}, build_record({}, name="Other"), other_stacks=others)
+        assert self.has_attachments(
+            {}, make_record(QUEUE, logical_id="Other", physical_id="other"), other_stacks=others
+        )
 
     def test_references_are_the_properties_that_only_name_resources(self) -> None:
         references = {"Roles": ["other"], "Role": "other"}
-        record = build_record(references | {"Mixed": ["other", "text"], "Name": "text"})
-        scan = Scan(record, {}, siblings=[build_record({}, name="Other")])
+        record = make_record_with_unknowns(QUEUE, references | {"Mixed": ["other", "text"], "Name": "text"})
+        scan = Scan(record, {}, siblings=[make_record(QUEUE, logical_id="Other", physical_id="other")])
         assert ExpectationBuilder(scan.scanner, "").select_references(record) == references
 
     def test_cdkds_capture_is_a_source(self) -> None:
-        scans = [Scan(build_record({}, cdkd_capture={TIMEOUT: value}), {}) for value in (30, 60)]
+        scans = [Scan(make_record(QUEUE, {}, {TIMEOUT: value}), {}) for value in (30, 60)]
         first, second = (ExpectationBuilder(s.scanner, "").build(s.result, (TIMEOUT,)) for s in scans)
         assert first.captured != second.captured
 
@@ -426,7 +437,9 @@ class TestLocations:
         ],
     )
     def test_finding_follows_its_physical_id(self, ids: Any, stored: Any, expected: Any) -> None:
-        first, *others = (build_record({}, name=name, physical_id=value) for name, value in ids.items())
+        first, *others = (
+            make_record(QUEUE, logical_id=name, physical_id=value) for name, value in ids.items()
+        )
         finding = build_finding(before=stored and Expectation(resource=hash_value(stored)))
         assert ResourceLocator(Scan(first, {}, siblings=others).scanner).find_resource(finding) == expected
 
@@ -440,11 +453,13 @@ class TestLocations:
         ],
     )
     def test_masked_id_also_needs_the_identity(self, ids: Any, masked: str, expected: Any) -> None:
-        first, *others = (build_record({}, name=name, physical_id=value) for name, value in ids.items())
+        first, *others = (
+            make_record(QUEUE, logical_id=name, physical_id=value) for name, value in ids.items()
+        )
         scanner = Scan(first, {}, siblings=others).scanner
         for secret in ("planted-one", "planted-two"):
             scanner.resolver.redactor.add_no_echo(secret)
-        identity = identify_resource(build_record({}, physical_id="planted-one"), StateOrigin(etag="1"))
+        identity = identify_resource(make_record(QUEUE, physical_id="planted-one"), StateOrigin(etag="1"))
         before = Expectation(resource=hash_redacted(masked, scanner), identity=identity)
         assert ResourceLocator(scanner).find_resource(build_finding(before=before)) == expected
 

@@ -34,8 +34,8 @@ from tests.support.scan.snapshots import (
     TIMEOUT,
     Scan,
     build_finding,
-    build_record,
 )
+from tests.support.scanners import make_record
 
 
 def observe(scan: Scan, path: Path, value: Any) -> Observation:
@@ -43,7 +43,7 @@ def observe(scan: Scan, path: Path, value: Any) -> Observation:
 
 
 def test_hash_needs_a_known_value_and_a_key() -> None:
-    record = build_record({})
+    record = make_record(QUEUE)
     assert hash_live_value(HASHER, record, ("A",), [UNKNOWN]) == ""
     assert hash_live_value(NO_KEY, record, ("A",), 1) == ""
     assert hash_live_value(HASHER, record, ("A",), [1, 2]) == hash_live_value(HASHER, record, ("A",), [2, 1])
@@ -83,7 +83,7 @@ def test_only_the_hash_identifies_a_secret(live: str, hasher: Any, is_changed: A
 @pytest.mark.parametrize(("live", "is_changed"), [({"ManagedPolicyArns": ["a", "b"]}, None), ({}, True)])
 def test_hash_says_nothing_about_a_list_that_others_add_to(live: Any, is_changed: Any) -> None:
     finding = build_finding("ManagedPolicyArns", ["a"], type=ROLE)
-    scan = Scan(build_record({}, ROLE), live)
+    scan = Scan(make_record(ROLE), live)
     assert check_live_value(scan.result, finding, NO_KEY).is_changed is is_changed
 
 
@@ -125,7 +125,7 @@ def test_restored_value_is_the_stored_one(seen: Observation, live_hash: str, *, 
 
 @pytest.mark.parametrize(("code_hash", "expected"), [("a", "a"), (None, UNKNOWN)])
 def test_value_of_code_is_its_hash(code_hash: Any, expected: Any) -> None:
-    scan = Scan(build_record({}, FUNCTION), {}).change(code_hash=code_hash)
+    scan = Scan(make_record(FUNCTION), {}).change(code_hash=code_hash)
     assert read_live_value(scan.result, ("CodeSha256",), Kind.MODIFIED) == expected
 
 
@@ -158,7 +158,7 @@ def test_missing_value_is_unknown_if_it_was_not_read(
     ],
 )
 def test_child_is_read_from_its_collection(kind: str, name: str, read: Any, expected: Any) -> None:
-    scan = Scan(build_record({}, kind), {})
+    scan = Scan(make_record(kind), {})
     if read:
         scan.change(children=Mock(read_definition=Mock(side_effect=read)))
     assert read_live_value(scan.result, (name, "first"), Kind.ADDITION) == expected
@@ -182,5 +182,5 @@ def test_enclosing_value(root: Any, path: Path, expected: Any) -> None:
 
 
 def test_value_that_is_read_only_while_it_is_declared_is_not_known_to_be_gone() -> None:
-    scan = Scan(build_record({}, "AWS::CodeBuild::Project"), {})
+    scan = Scan(make_record("CodeBuild::Project"), {})
     assert read_live_value(scan.result, ("Environment", "HostKernel"), Kind.MODIFIED) is UNKNOWN

@@ -15,7 +15,17 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.findings.model.parts import Closure
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding, scan_without
-from tests.support.scan.snapshots import BUCKET, FUNCTION, ROLE, TIMEOUT, Scan, build_finding, build_record
+from tests.support.scan.snapshots import (
+    BUCKET,
+    FUNCTION,
+    QUEUE,
+    ROLE,
+    TIMEOUT,
+    Scan,
+    build_finding,
+    make_record_with_unknowns,
+)
+from tests.support.scanners import make_record
 
 BEFORE = Expectation(declared="1", snapshot="1", identity="1")
 REDECLARED = {"declared": "2"}
@@ -88,7 +98,7 @@ def test_undeclared_value_needs_the_same_expectation(changes: Any, fields: Any, 
 
 
 def test_new_capture_of_cdkd_explains_nothing() -> None:
-    scan = Scan(build_record({}, cdkd_capture={TIMEOUT: 60}), {TIMEOUT: 60})
+    scan = Scan(make_record(QUEUE, {}, {TIMEOUT: 60}), {TIMEOUT: 60})
     assert not is_explained(scan, {"captured": "2"})
 
 
@@ -105,14 +115,14 @@ def test_new_capture_of_cdkd_explains_nothing() -> None:
 def test_code_needs_the_templates_hash_or_the_same_snapshot(
     expected_hash: str | None, changes: Any, *, expected: bool
 ) -> None:
-    scan = Scan(build_record({}, FUNCTION), {})
+    scan = Scan(make_record(FUNCTION), {})
     if expected_hash is not None:
         scan.change(code_check=CodeCheck(declaration="", expected_hash=expected_hash))
     assert is_explained(scan, changes, "CodeSha256", "a") is expected
 
 
 def test_hash_of_the_code_is_not_compared_with_a_setting() -> None:
-    scan = Scan(build_record({"Timeout": 60}, FUNCTION), {"Timeout": 60})
+    scan = Scan(make_record(FUNCTION, {"Timeout": 60}), {"Timeout": 60})
     scan.change(code_check=CodeCheck(declaration="", expected_hash="a"))
     assert is_explained(scan, {}, "Timeout")
 
@@ -156,7 +166,7 @@ def test_removed_declaration_explains_a_default_or_a_setting_that_is_off(
 
 def test_default_can_be_a_part_of_its_property() -> None:
     path = "PublicAccessBlockConfiguration.BlockPublicAcls"
-    assert is_explained(Scan(build_record({}, BUCKET), {}), REDECLARED, path, value=True)
+    assert is_explained(Scan(make_record(BUCKET), {}), REDECLARED, path, value=True)
 
 
 @pytest.mark.parametrize(
@@ -170,7 +180,7 @@ def test_default_can_be_a_part_of_its_property() -> None:
 def test_addition_has_an_owner_unless_it_matches_cdkds_capture(
     observed: Any, changes: Any, *, expected: bool
 ) -> None:
-    scan = Scan(build_record({}, cdkd_capture=observed), {"Rules": 1})
+    scan = Scan(make_record(QUEUE, {}, observed), {"Rules": 1})
     assert is_explained(scan, changes, "Rules", 1, kind=Kind.ADDITION) is expected
 
 
@@ -179,9 +189,14 @@ class TestAttachments:
 
     def scan_role(self, description: Any) -> Scan:
         properties = {"Roles": ["it"], "Description": description}
-        policy = build_record(properties, "AWS::IAM::ManagedPolicy", "Policy", physical_id=self.ARN)
-        siblings = [policy, build_record({TIMEOUT: UNKNOWN}, name="Queue")]
-        return Scan(build_record({}, ROLE), {"ManagedPolicyArns": [self.ARN]}, siblings=siblings)
+        policy = make_record_with_unknowns(
+            "IAM::ManagedPolicy", properties, logical_id="Policy", physical_id=self.ARN
+        )
+        siblings = [
+            policy,
+            make_record_with_unknowns(QUEUE, {TIMEOUT: UNKNOWN}, logical_id="Queue", physical_id="queue"),
+        ]
+        return Scan(make_record(ROLE), {"ManagedPolicyArns": [self.ARN]}, siblings=siblings)
 
     @pytest.mark.parametrize(
         ("description", "attachments", "value", "expected"),

@@ -26,7 +26,8 @@ from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.secrets.by_value.hashes import hash_secret
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reports.memory_bucket import MemoryBucket
-from tests.support.scan.snapshots import REFERENCE, SHOP, TIMEOUT, Scan, build_finding, build_record
+from tests.support.scan.snapshots import QUEUE, REFERENCE, SHOP, TIMEOUT, Scan, build_finding
+from tests.support.scanners import make_record
 
 STACK = StackId.from_ref(SHOP, "111122223333")
 PRIMARY, BACKUP = build_snapshot_key(STACK), build_snapshot_backup_key(STACK)
@@ -249,7 +250,7 @@ class TestStore:
     def test_snapshot_is_kept_while_its_resource_may_exist(
         self, live: Any, names: list[str], *, is_unreadable: bool
     ) -> None:
-        other = Scan(build_record({}, name="Other"), {}).build_snapshot()
+        other = Scan(make_record(QUEUE, logical_id="Other", physical_id="other"), {}).build_snapshot()
         bucket = fill_bucket(EMPTY.model_copy(update={"resources": {"Other": other}}))
         row = UnreadableRow(
             logical_id="Other", resource_type="", cause=NotComparedCause.UNREADABLE_RECORD, reason=""

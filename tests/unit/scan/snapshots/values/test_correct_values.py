@@ -20,13 +20,15 @@ from driftwarden.scan.snapshots.values.correct_values import NONE_CORRECT, build
 from tests.support.scan.snapshots import (
     BY_RULE,
     MONDAY,
+    QUEUE,
     REFERENCE,
     ROLE,
     TIMEOUT,
     TUESDAY,
     Scan,
-    build_record,
+    make_record_with_unknowns,
 )
+from tests.support.scanners import make_record
 
 FIRST, SECOND = ({"Key": key, "Value": "1"} for key in "ab")
 TAGS = Difference(path=("Tags",))
@@ -83,9 +85,9 @@ def test_other_elements_of_an_edited_list_are_correct(
 @pytest.mark.parametrize(
     ("record", "name"),
     [
-        (build_record({}), "Arn"),
-        (build_record({}, "AWS::ECS::Service"), "DesiredCount"),
-        (build_record({}), "Setting"),
+        (make_record(QUEUE), "Arn"),
+        (make_record("ECS::Service"), "DesiredCount"),
+        (make_record(QUEUE), "Setting"),
     ],
     ids=["read-only", "scaled", "secret"],
 )
@@ -113,16 +115,18 @@ def test_child_is_correct_if_it_was_declared(listed: Any, *, expected: bool) -> 
 def test_policy_that_another_resource_attached_is_correct() -> None:
     policy = {"PolicyName": "own", "PolicyDocument": {"Statement": [{"Action": "*"}]}}
     siblings = [
-        build_record(policy | {"Roles": ["it"]}, "AWS::IAM::Policy", "Policy"),
-        build_record({"Roles": ["it"]}, "AWS::IAM::ManagedPolicy", "Managed"),
+        make_record_with_unknowns(
+            "IAM::Policy", policy | {"Roles": ["it"]}, logical_id="Policy", physical_id="policy"
+        ),
+        make_record("IAM::ManagedPolicy", {"Roles": ["it"]}, logical_id="Managed", physical_id="managed"),
     ]
-    role = build_record({}, ROLE)
+    role = make_record(ROLE)
     item = Difference(path=("Policies", "own"), live=policy, parent=Difference(path=("Policies",)))
     assert is_correct(Scan(role, {}, siblings=siblings), item, Scan(role, {"Policies": [policy]}))
 
 
 class TestRunningDeploys:
-    BEFORE = Scan(build_record({TIMEOUT: 45}, deployed_at=MONDAY), {TIMEOUT: 45}).build_snapshot()
+    BEFORE = Scan(make_record(QUEUE, {TIMEOUT: 45}, deployed_at=MONDAY), {TIMEOUT: 45}).build_snapshot()
 
     @pytest.mark.parametrize(
         ("declared", "fields", "stored", "is_outdated"),
@@ -142,7 +146,7 @@ class TestRunningDeploys:
     def test_old_value_is_outdated_until_the_deploy_replaces_it(
         self, declared: int, fields: Any, stored: Any, *, is_outdated: bool
     ) -> None:
-        scan = Scan(build_record({TIMEOUT: declared}, **fields), {TIMEOUT: 45}).report(
+        scan = Scan(make_record_with_unknowns(QUEUE, {TIMEOUT: declared}, **fields), {TIMEOUT: 45}).report(
             Difference(path=(TIMEOUT,))
         )
         assert (

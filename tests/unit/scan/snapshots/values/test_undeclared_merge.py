@@ -21,8 +21,9 @@ from tests.support.scan.snapshots import (
     ROLE,
     TIMEOUT,
     Scan,
-    build_record,
+    make_record_with_unknowns,
 )
+from tests.support.scanners import make_record
 
 POLICY = {"Statement": [{"Effect": "Allow", "Action": "a:b", "Resource": "c"}]}
 TAGS = {"Tags": [{"Key": "a", "Value": "1"}]}
@@ -39,22 +40,26 @@ def list_attributes(**values: str) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("record", "live", "captured"),
     [
-        (build_record({"A": 1}), {"A": 1, "B": 2, "Arn": "a", **TAGS}, {"B": 2}),
-        (build_record({}, cdkd_capture={"A": 1}), {"A": 1, "B": 2}, {"B": 2}),
-        (build_record({"A": POLICY}), {"A": POLICY | {"Id": "a"}}, {}),
-        (build_record({"A": 1, "B": UNKNOWN}), {"A": UNKNOWN, "B": 1}, {"A": UNKNOWN, "B": UNKNOWN}),
-        (build_record({"A": {"b": 1}, "B": "{}"}), {"A": "{}", "B": {"c": 1}}, {}),
-        (build_record({"A": [{"b": 1}], "B": [1]}), {"A": [{"b": 1}], "B": [2]}, {}),
-        (build_record({"A": [{"b": 1}]}), {"A": [{"b": 1, "c": 2}]}, {"A": [{"b": 1, "c": 2}]}),
-        (build_record(ALIAS), KEY, KEY),
-        (build_record({}, ROLE), {"ManagedPolicyArns": ["a"]}, {}),
+        (make_record(QUEUE, {"A": 1}), {"A": 1, "B": 2, "Arn": "a", **TAGS}, {"B": 2}),
+        (make_record(QUEUE, {}, {"A": 1}), {"A": 1, "B": 2}, {"B": 2}),
+        (make_record_with_unknowns(QUEUE, {"A": POLICY}), {"A": POLICY | {"Id": "a"}}, {}),
         (
-            build_record({"Policies": [{"PolicyName": "a"}]}, ROLE),
+            make_record_with_unknowns(QUEUE, {"A": 1, "B": UNKNOWN}),
+            {"A": UNKNOWN, "B": 1},
+            {"A": UNKNOWN, "B": UNKNOWN},
+        ),
+        (make_record(QUEUE, {"A": {"b": 1}, "B": "{}"}), {"A": "{}", "B": {"c": 1}}, {}),
+        (make_record(QUEUE, {"A": [{"b": 1}], "B": [1]}), {"A": [{"b": 1}], "B": [2]}, {}),
+        (make_record(QUEUE, {"A": [{"b": 1}]}), {"A": [{"b": 1, "c": 2}]}, {"A": [{"b": 1, "c": 2}]}),
+        (make_record_with_unknowns(QUEUE, ALIAS), KEY, KEY),
+        (make_record(ROLE), {"ManagedPolicyArns": ["a"]}, {}),
+        (
+            make_record(ROLE, {"Policies": [{"PolicyName": "a"}]}),
             {"Policies": [{"PolicyName": "b"}]},
             {"Policies": [{"PolicyName": "b"}]},
         ),
         (
-            build_record({}, FUNCTION),
+            make_record(FUNCTION),
             {"Environment": {"Variables": {"LastModified": "1"}}},
             {"Environment": {"Variables": {"LastModified": "1"}}},
         ),
@@ -115,7 +120,7 @@ def test_snapshot_has_the_editable_values_that_no_template_determines(
 def test_change_is_adopted_only_if_no_person_made_it_or_the_template_judges_it(
     kind: str, declared: Any, stored: Any, live: Any, *, is_adopted: bool
 ) -> None:
-    scan = Scan(build_record(declared, kind), {})
+    scan = Scan(make_record_with_unknowns(kind, declared), {})
     merger = UndeclaredMerger(scan.record, live, scan.encoder, scan.scanner.context, makes_assumptions=True)
     assert merger.merge(get_root_context(kind), stored, live, declared) == (live if is_adopted else stored)
 
@@ -158,9 +163,7 @@ def test_reported_value_never_becomes_expected(
     by_cdkd: Any, live: Any, item: Difference, expected: Any
 ) -> None:
     assert (
-        compare(
-            Scan(build_record({}, cdkd_capture=by_cdkd), live).report(item), {"A": 1}
-        ).update_undeclared_values()
+        compare(Scan(make_record(QUEUE, {}, by_cdkd), live).report(item), {"A": 1}).update_undeclared_values()
         == expected
     )
 

@@ -11,8 +11,8 @@ from driftwarden.core.property_paths import replace_value
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
-from tests.support.compare.records import build_record
 from tests.support.scan.captures import SOURCES, WatchedResource
+from tests.support.scanners import make_record
 
 # For these, "nothing" is a state of its own, and the initial value is a change from it.
 REAL_EMPTY_VALUES: tuple[Any, ...] = ({"Rules": []}, {"ServerSideEncryptionConfiguration": []})
@@ -39,9 +39,7 @@ def test_off_in_place_of_nothing_is_no_finding(source: str, spec: ResourceType) 
             continue
         path = tuple(name.split("."))
         for off in list_off_values(prop):
-            resource = WatchedResource(
-                source, build_record("It", spec.name), replace_value({}, path, prop.empty)
-            )
+            resource = WatchedResource(source, make_record(spec.name), replace_value({}, path, prop.empty))
             resource.scan()
             if resource.scan(replace_value({}, path, off)):
                 reported.append((name, prop.empty, off))
@@ -73,7 +71,7 @@ def test_off_in_place_of_nothing_is_no_finding(source: str, spec: ResourceType) 
 )
 def test_finding_ends_when_the_edit_is_undone(source: str, kind: str, name: str, values: Any) -> None:
     deployed, edited, undone = (replace_value({}, (name,), value) for value in values)
-    resource = WatchedResource(source, build_record("It", f"AWS::{kind}"), deployed)
+    resource = WatchedResource(source, make_record(kind), deployed)
 
     assert resource.scan() == []
     assert resource.scan(edited) == [name]
@@ -83,7 +81,7 @@ def test_finding_ends_when_the_edit_is_undone(source: str, kind: str, name: str,
 
 @pytest.mark.parametrize("source", SOURCES)
 def test_initial_value_in_place_of_a_real_empty_state_is_an_edit(source: str) -> None:
-    record = build_record("It", "AWS::S3::Bucket")
+    record = make_record("S3::Bucket")
     resource = WatchedResource(source, record, {"OwnershipControls": {"Rules": []}})
     resource.scan()
 

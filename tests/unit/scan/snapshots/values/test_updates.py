@@ -41,7 +41,8 @@ from driftwarden.scan.snapshots.values.updates import (
     update_read_formats,
 )
 from driftwarden.secrets.output.declaration_hashes import hash_value
-from tests.support.scan.snapshots import BY_RULE, MONDAY, NOW, REFERENCE, TIMEOUT, TUESDAY, Scan, build_record
+from tests.support.scan.snapshots import BY_RULE, MONDAY, NOW, QUEUE, REFERENCE, TIMEOUT, TUESDAY, Scan
+from tests.support.scanners import make_record
 
 ORIGIN = StateOrigin(etag="1")
 HASH = "sha256:" + "0" * 64
@@ -65,7 +66,7 @@ def get_undeclared_values(snapshot: ResourceSnapshot) -> Any:
 class TestStamps:
     def test_time_identifies_a_deploy_of_cloudformation(self) -> None:
         first, second = (
-            build_stamp(build_record({}, deployed_at=time), ORIGIN) for time in (MONDAY, TUESDAY)
+            build_stamp(make_record(QUEUE, deployed_at=time), ORIGIN) for time in (MONDAY, TUESDAY)
         )
         assert second.is_updated_since(first)
         assert not first.model_copy(update={"state_etag": "2"}).may_be_updated_since(first)
@@ -79,7 +80,7 @@ class TestStamps:
         self, name: str, stack_arn: str, *, is_replaced: bool
     ) -> None:
         identities = {
-            identify_resource(build_record({name: value}), StateOrigin(etag="1", stack_arn=stack_arn))
+            identify_resource(make_record(QUEUE, {name: value}), StateOrigin(etag="1", stack_arn=stack_arn))
             for value in "ab"
         }
         assert (len(identities) == 2) is is_replaced
@@ -90,7 +91,7 @@ class TestStamps:
         assert follow_resources(stored, scan.scanner.state) == {**stored, "It": stored["Old"]}
 
     def test_snapshot_stays_with_one_of_two_equal_resources(self) -> None:
-        scan = Scan({}, {}, siblings=[build_record({}, name="Twin", physical_id="it")])
+        scan = Scan({}, {}, siblings=[make_record(QUEUE, logical_id="Twin")])
         assert list(follow_resources({"It": scan.build_snapshot()}, scan.scanner.state)) == ["It"]
 
     @pytest.mark.parametrize(
@@ -100,11 +101,11 @@ class TestStamps:
         self, provisioned_by: str, captured: Any
     ) -> None:
         values = {"Map": {"a": 1}, TIMEOUT: 1}
-        record = build_record(values, cdkd_capture=values, provisioned_by=provisioned_by)
+        record = make_record(QUEUE, values, values, provisioned_by=provisioned_by)
         assert Scan(record, values).describe_deployment().undeclared_values == captured
 
     def test_only_the_names_that_cdkd_captured_are_recorded(self) -> None:
-        record = build_record({"A": 1, "B": 1}, cdkd_capture={"A": 1})
+        record = make_record(QUEUE, {"A": 1, "B": 1}, {"A": 1})
         assert Scan(record, {"A": 1}).describe_deployment().baseline_names == ("A",)
 
     @pytest.mark.parametrize(
@@ -118,7 +119,7 @@ class TestStamps:
     def test_deploy_marks_the_hidden_values(self, fields: Any, marks: Any) -> None:
         entry = UnresolvedSnapshot(expected="", last_seen="", since=NOW, declaration="")
         snapshot = follow_deploy(
-            wrap(unresolved={"1": entry}), describe(), describe(**fields), build_record({})
+            wrap(unresolved={"1": entry}), describe(), describe(**fields), make_record(QUEUE)
         )
         assert (snapshot.unresolved["1"].is_unverified, snapshot.unresolved["1"].follows_update) == marks
 
@@ -127,7 +128,7 @@ class TestStamps:
         origins = tuple(RecordedOrigin(path=(name,), is_adopted=True, reason="", at=NOW) for name in "ABC")
         snapshot = wrap(unresolved={hash_value(("B",)): entry}, origins=origins)
         assert (
-            follow_deploy(snapshot, describe(), describe({"A": 1}), build_record({})).origins == origins[:2]
+            follow_deploy(snapshot, describe(), describe({"A": 1}), make_record(QUEUE)).origins == origins[:2]
         )
 
 
@@ -158,7 +159,7 @@ def test_stored_reason_agrees_with_the_report(kind: OriginKind, reported: Any, e
 def test_value_of_an_unproven_finding_is_forgotten(path: Any, by_cdkd: Any, expected: Any) -> None:
     assert (
         get_undeclared_values(
-            forget_values(wrap(describe({"A": 1})), [path], build_record({}, cdkd_capture=by_cdkd))
+            forget_values(wrap(describe({"A": 1})), [path], make_record(QUEUE, {}, by_cdkd))
         )
         == expected
     )
@@ -167,7 +168,9 @@ def test_value_of_an_unproven_finding_is_forgotten(path: Any, by_cdkd: Any, expe
 def test_resource_without_undeclared_values_has_nothing_to_update() -> None:
     check = CodeCheck(declaration="", expected_hash="a")
     assert (
-        forget_values(wrap(), [("A",)], build_record({})) == record_ended_acceptances(wrap(), ["1"]) == wrap()
+        forget_values(wrap(), [("A",)], make_record(QUEUE))
+        == record_ended_acceptances(wrap(), ["1"])
+        == wrap()
     )
     assert record_code(wrap(), check) == wrap(code=check)
 
@@ -195,7 +198,7 @@ def test_hash_of_the_templates_code_replaces_the_stored_one(
 @pytest.mark.parametrize(("stack_tags", "declared"), [({"a": "1"}, {"Tags": [TAG]}), ({}, {})])
 def test_lost_tag_is_expected_while_the_stack_has_it(stack_tags: Any, declared: Any) -> None:
     _, record = follow_stack_tags(
-        wrap(stack_tags=(("Tags", "a"),)), build_record({}, stack_tags=stack_tags), {}
+        wrap(stack_tags=(("Tags", "a"),)), make_record(QUEUE, stack_tags=stack_tags), {}
     )
     assert record.properties == declared
 
@@ -212,7 +215,7 @@ def test_only_the_scanners_values_in_another_format_are_read_again(
     formats: Any, by_cdkd: Any, expected: Any
 ) -> None:
     old = describe({"A": 1, "B": 1}, read_formats=formats)
-    record = build_record({}, "AWS::Lightsail::Bucket", cdkd_capture=by_cdkd)
+    record = make_record("Lightsail::Bucket", {}, by_cdkd)
     assert update_read_formats(old, [], dict.fromkeys("ABC", 2), record).undeclared_values == expected
 
 
@@ -262,15 +265,13 @@ class TestOpenFindings:
     def test_reported_value_is_not_expected_after_a_deploy(
         self, path: Any, was: Any, edit: Any, captured: Any, expected: Any
     ) -> None:
-        encoder = Scan(build_record({}, cdkd_capture={path[0]: captured}), {}).encoder
+        encoder = Scan(make_record(QUEUE, {}, {path[0]: captured}), {}).encoder
         finding = record_open_finding(path, Difference(path=path, expected=was, live=edit), encoder)
         assert exclude_open_finding(finding, captured, encoder) == expected
 
     def test_reported_map_entry_is_expected_to_go(self) -> None:
         path = ("Environment", "Variables", "A")
-        record = build_record(
-            {}, "AWS::Lambda::Function", cdkd_capture={"Environment": {"Variables": {"A": ""}}}
-        )
+        record = make_record("Lambda::Function", {}, {"Environment": {"Variables": {"A": ""}}})
         encoder = Scan(record, {}).encoder
         finding = record_open_finding(path, Difference(path=path, live=""), encoder)
         assert exclude_open_finding(finding, "", encoder) is ABSENT
@@ -304,7 +305,7 @@ class TestAbsorbedEdits:
     def test_earlier_value_replaces_cdkds(
         self, declared: Any, observed: Any, stored: Any, expected: Any, *, is_from_template: bool
     ) -> None:
-        scan = Scan(build_record(declared, cdkd_capture=observed), {"A": 5})
+        scan = Scan(make_record(QUEUE, declared, observed), {"A": 5})
         record = restore_absorbed(describe(stored), [("A",)], scan.result, scan.encoder)
         assert (record.cdkd_capture, bool(record.template_paths)) == (expected, is_from_template)
 
