@@ -37,9 +37,14 @@ class ChangeActor:
         return self.person
 
     @property
+    def names(self) -> str:
+        """Each identity that may have made the change, such as `alice or bob`."""
+        return " or ".join((self.name, *self.others))
+
+    @property
     def summary(self) -> str:
         """The names with any doubt, such as `probably alice (role Admin)` or `possibly alice or bob`."""
-        return _QUALIFIERS[self.certainty] + " or ".join((self.name, *self.others))
+        return _QUALIFIERS[self.certainty] + self.names
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -49,6 +49,7 @@ from driftwarden.reports.sentence import (
 
 PARTLY_UNDONE: Final = "partly undone"
 HAS_ENDED: Final = "has ended"
+AUTHOR_PREFIXES: Final = {"exact": "by", "operation": "probably by", "resource only": "possibly by"}
 MAX_SHOWN_FIELDS: Final = 5
 """A message or a list shows this many changed fields of one finding."""
 
@@ -57,7 +58,6 @@ _PATH_LENGTH: Final = 80
 _TEXT_LENGTH: Final = 300
 _MAX_NAMES: Final = 4
 _PERMISSION_SET_ROLE: Final = re.compile(rf"{IDENTITY_CENTER_PREFIX}(\S+)_[0-9a-f]{{16}}")
-_AUTHOR_PREFIXES: Final = {"exact": "by", "operation": "probably by", "resource only": "possibly by"}
 _KINDS: Final = {
     Kind.UNDECLARED: "not in the template",
     Kind.ADDITION: "declared by no stack",
@@ -402,7 +402,7 @@ def describe_author(names: Sequence[str], certainty: Certainty) -> str:
     shown = [_PERMISSION_SET_ROLE.sub(r"\1", name) for name in names[:_MAX_NAMES]]
     if len(names) > _MAX_NAMES:
         shown.append(f"{len(names) - _MAX_NAMES:,} more")
-    return escape_controls(f"{_AUTHOR_PREFIXES[certainty]} {' or '.join(shown)}")
+    return escape_controls(f"{AUTHOR_PREFIXES[certainty]} {' or '.join(shown)}")
 
 
 def describe_write(who: ChangeActor) -> str:

@@ -78,7 +78,8 @@ class Notice(LenientModel):
     """A condition other than drift that is alerted once. `message` is redacted.
 
     A notice about a suppressed finding has a `fingerprint` of the finding and its live value. One about
-    the rule file has a fingerprint only if it pages.
+    the rule file has a fingerprint only if it pages. `author` is the ARN of whoever changed that file, if
+    known. `isRuleFile` is set if that file is the corrupt object.
     """
 
     kind: Literal[
@@ -97,6 +98,8 @@ class Notice(LenientModel):
     severity: SeverityLevel = SeverityLevel.HIGH
     logical_id: str = ""
     fingerprint: str = ""
+    author: str = ""
+    is_rule_file: bool = False
 
     def append(self, sentence: str) -> Self:
         """Return the notice with a sentence added to its message."""

@@ -14,7 +14,7 @@ from driftwarden.core.errors import ConfigurationError, StateBucketError, StateE
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.model import Path, SourceKind, StackRef, StackState
 from driftwarden.core.rules.authors import append_authors, attach_authors
-from driftwarden.core.rules.rule_file import INVALID_FILE, RuleAuthor, RuleFile, parse_rule_file
+from driftwarden.core.rules.rule_file import RuleAuthor, RuleFile, parse_rule_file
 from driftwarden.core.text_files import convert_to_utf8, decode_text
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
@@ -32,6 +32,7 @@ from driftwarden.state.keys import ControlKeys, StateKeys
 from driftwarden.state.lock import LockOperation, LockStatus, StackLock, read_lock
 from driftwarden.state.unconfirmed import UnconfirmedDocument, save_unconfirmed
 
+_INVALID_FILE: Final = "The rule file is invalid."
 _MAX_RULE_VERSIONS: Final = 100
 
 M = TypeVar("M", bound=VersionedModel)
@@ -133,10 +134,10 @@ class ControlStore:
             for body in self.bucket.iter_versions(self._keys.ignore_rules, _MAX_RULE_VERSIONS):
                 with suppress(ConfigurationError):
                     file = self._parse_rule_file(body)
-                    return replace(file, problem=(f"{INVALID_FILE} Its last valid version stays in force.",))
+                    return replace(file, problem=(f"{_INVALID_FILE} Its last valid version stays in force.",))
         except StateBucketError:
             cause = "Earlier versions need s3:ListBucketVersions and s3:GetObjectVersion"
-        problem = f"{INVALID_FILE} {cause}, so its rules are unknown and reverts are refused."
+        problem = f"{_INVALID_FILE} {cause}, so its rules are unknown and reverts are refused."
         return RuleFile(problem=(problem,), is_lost=True)
 
     def get_lock_status(self, ref: StackRef) -> LockStatus:

@@ -47,7 +47,8 @@ def render_hostile_history() -> bytes:
     execution = "arn:aws:states:eu-west-1:111122223333:execution:Driftwarden-decide:" + "0123abcd" * 4
     admin = "arn:aws:sts::111122223333:assumed-role/AWSReservedSSO_Admin_0123456789abcdef/ann@example.com"
     port = {"logical_id": "Orders", "title": "port 22 is open to the internet", "severity": "critical"}
-    add_event(bucket, "opened", 6, actor="probably bob (role Admin)", **port)
+    author = {"actor": "probably bob (role Admin)", "author": "bob (role Admin)", "certainty": "operation"}
+    add_event(bucket, "opened", 6, **author, **port)
     add_event(bucket, "ended", 5, reason="a revert restored the expected value", **port)
     add_event(
         bucket, "ignored", 4, actor=admin, reason="for the partner", ignore_rule="ignore rule 1 (line 1)"

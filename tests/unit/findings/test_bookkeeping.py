@@ -6,7 +6,7 @@ import json
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.findings import UNKNOWN_AUTHOR, Suppression, SuppressionKind
 from driftwarden.core.model import NotComparedCause, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.findings.health.scan_times import record_scan
@@ -16,10 +16,11 @@ from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.notices.rules import (
     RuleRecord,
+    build_change_notice,
     describe_rule,
     hash_rule,
     identify_rule,
-    rate_removal,
+    index_override_levels,
     track_rules,
 )
 from driftwarden.findings.schedule import track_schedule
@@ -283,4 +284,33 @@ def test_description_names_each_limit_of_a_rule() -> None:
     rule = parse_rule(logical_id="Queue", by="release", max_severity="high", owner="ann")
     assert describe_rule(rule).startswith("ignore changes up to high by role release at Policy of Queue")
     assert "owner ann" in describe_rule(rule)
-    assert (rate_removal("rate R as high at Policy"), rate_removal(describe_rule(rule))) == (HIGH, LOW)
+
+
+def test_description_keeps_a_reason_that_reads_like_a_missing_owner() -> None:
+    rule = parse_rule(logical_id="Queue", owner="ann", reason="tag owner not set, see ticket")
+    assert describe_rule(rule).endswith("owner ann, expires never): tag owner not set, see ticket")
+    assert "owner" not in describe_rule(RULE)
+
+
+def test_removed_override_has_the_level_that_it_set() -> None:
+    override = parse_rule("severity", level="medium")
+    keys = [identify_rule(override), identify_rule(RULE)]
+    record = RuleRecord(uri="", changed_at="", rules=dict.fromkeys(keys, ""))
+    # Without the levels, either rule can have been an override.
+    assert [record.rate_removal(key, None) for key in keys] == [HIGH, HIGH]
+
+    record = record.model_copy(update={"override_levels": index_override_levels([override, RULE])})
+    assert [record.rate_removal(key, None) for key in keys] == ["medium", LOW]
+
+
+def test_override_that_only_the_stack_remembers_has_the_level_that_it_set() -> None:
+    override = parse_rule("severity", level="medium")
+    history = track_rules(make_history(), make_evidence(make_scan(), rules=(override,)))
+    record = RuleRecord(uri="", changed_at="", rules={}, override_levels={})
+    assert record.rate_removal(hash_rule(override), history) == "medium"
+
+
+def test_notice_of_a_change_has_only_a_known_author() -> None:
+    authors = ("arn:ann", UNKNOWN_AUTHOR, "")
+    notices = [build_change_notice("New rule", "text", LOW, author) for author in authors]
+    assert [notice.author for notice in notices] == ["arn:ann", "", ""]

@@ -33,7 +33,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import date, datetime
-from typing import Annotated, Any, Final, Literal, NamedTuple, Self
+from typing import Annotated, Any, Literal, NamedTuple, Self
 
 from pydantic import (
     AfterValidator,
@@ -59,7 +59,6 @@ from driftwarden.core.settings import StringFormat
 from driftwarden.core.text_files import decode_text
 from driftwarden.core.toml_file import find_line, parse_toml
 
-INVALID_FILE: Final = "The rule file is invalid."
 """How `RuleFile.problem` starts."""
 _CONDITION_KEYS = frozenset({"value", "fields", "absent"})
 

@@ -13,7 +13,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.findings.log.event import SCAN_EVENTS, SELF_REPORTED, EventType, FindingEvent
 from driftwarden.findings.log.objects import LogObject
 from driftwarden.findings.model.finding import END_REASONS, FindingState
-from driftwarden.reports.description import ResourceName, summarize_edit
+from driftwarden.reports.description import AUTHOR_PREFIXES, ResourceName, summarize_edit
 from driftwarden.reports.storage.keys import GATE_LOG
 
 _GATE_ACTIONS: Final = frozenset(
@@ -64,9 +64,9 @@ class EventEntry:
             return f"by {UNKNOWN_AUTHOR}"
         if not name:
             return ""
-        if event.event in SCAN_EVENTS:
-            return f"{_describe_name(name)} (reported)"
-        if event.actor.endswith(SELF_REPORTED):
+        if event.author and event.certainty:
+            return f"{AUTHOR_PREFIXES[event.certainty]} {event.author} (reported)"
+        if event.event in SCAN_EVENTS or event.actor.endswith(SELF_REPORTED):
             return f"by {name} (reported)"
         return f"by {name} (verified)"
 
@@ -131,11 +131,3 @@ def _identify_entry(event: FindingEvent) -> tuple[object, ...]:
     outcome = (event.event, event.severity, event.actor, event.reason)
     details = (event.ignore_rule, event.expires, event.plan_id, event.execution)
     return event.stack_id, event.logical_id, event.occurred_at, outcome, details
-
-
-def _describe_name(actor: str) -> str:
-    """Return `probably by bob` for `probably bob`, which is how a scan logs an author."""
-    qualifier, _, names = actor.partition(" ")
-    if qualifier in ("probably", "possibly") and names and not names.startswith("("):
-        return f"{qualifier} by {names}"
-    return f"by {actor}"

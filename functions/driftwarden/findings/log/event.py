@@ -4,6 +4,7 @@ from enum import StrEnum
 from typing import Final, Literal, Self
 
 from driftwarden.core.finding_ids import compute_finding_id, is_short_id
+from driftwarden.core.finding_status import Certainty
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
@@ -44,6 +45,7 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
         occurred_at: When a scan saw the change, or when the person or the gate acted (UTC).
         title: What the finding is, such as `versioning is disabled`. Earlier releases wrote none.
         actor: Who made the edit (with any doubt), or who accepted, ignored, requested or decided.
+        author: `actor` without its doubt, such as `ann or bob`, if it has any. `certainty` is the doubt.
         ignore_rule: The rule that hides the finding, such as `ignore rule 2 (line 9)`.
         reason: The reason that the person gave, or why the finding or the request ended.
         expires: The last day of an acceptance or ignore rule, or the deadline of a request.
@@ -68,6 +70,8 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
     rule: str = ""
     owner: str = ""
     actor: str = ""
+    author: str = ""
+    certainty: Certainty | None = None
     ignore_rule: str = ""
     reason: str = ""
     expires: str = ""

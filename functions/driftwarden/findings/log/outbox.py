@@ -190,9 +190,12 @@ def _build_details(history: FindingHistory, finding: TrackedFinding, event: Even
         if suppression.kind is SuppressionKind.RULE:
             details |= {"actor": suppression.added_by, "ignore_rule": suppression.by}
         return details
-    if who := finding.attribution.who:
+    who = finding.attribution.who
+    if who is None:
+        return {}
+    if who.certainty == "exact":
         return {"actor": who.summary}
-    return {}
+    return {"actor": who.summary, "author": who.names, "certainty": who.certainty}
 
 
 def _describe_end(history: FindingHistory, finding: TrackedFinding) -> str:

@@ -5,7 +5,7 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import Field
 
 from driftwarden.core.json_model import LenientModel, Timestamp
-from driftwarden.core.model import SourceKind
+from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.findings.model.facts import FactRecord, StackFault
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding, has_valid_keys
@@ -68,6 +68,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
         read_at: Start of the last scan that compared a resource, by logical id.
         recheck_at: When the listed side effects of a deployment must be checked again, or "".
         rules: Descriptions of the rule file's rules for this stack, by hash; None until first read.
+        override_levels: The level of each severity override among them; None if it was not recorded.
         used_rules: Ids of the rules that matched in the stack (see `notices/rules.py`).
         active_notices: Notices that the last scan reported. They are not alerted again while they last.
         state_uri: Where the stack's state was last read.
@@ -111,6 +112,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
     retained: list[RetainedResource] = Field(default=[])
     nested: list[str] = Field(default=[])
     rules: dict[str, str] | None = None
+    override_levels: dict[str, SeverityLevel] | None = None
     used_rules: list[str] = Field(default=[])
     active_notices: list[Notice] = Field(default=[])
     settled_reverts: list[str] = Field(default=[])

@@ -135,11 +135,12 @@ def iter_suppression_notices(document: ScanReport) -> Iterator[Notice]:
         level = finding.severity.highest_level
         if effect := _describe_suppression(finding, level):
             location = format_location(finding)
-            values = format_difference(finding)
-            message = f"A {level} finding on {location} is {effect}: {values}"
+            message = f"A {level} finding on {location} is {effect}"
+            if values := format_difference(finding):
+                message += f": {values}"
             yield Notice(
                 kind="findingHidden",
-                message=to_json_value(message.removesuffix(": ")),
+                message=to_json_value(message),
                 severity=level,
                 logical_id=finding.logical_id,
                 fingerprint=f"{document.get_key(finding)} {identify_value(finding)}",

@@ -5,7 +5,6 @@ stack's history also lists the rules for that stack, by hash (`hash_rule`). An i
 """
 
 import hashlib
-import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
@@ -14,6 +13,7 @@ from typing import Final, Literal, Self
 from pydantic import Field
 
 from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import UNKNOWN_AUTHOR
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel
@@ -27,7 +27,6 @@ from driftwarden.reports.document import Notice
 from driftwarden.secrets import MASK
 from driftwarden.secrets.by_form.credentials import mask_credentials
 
-IGNORE_EFFECT: Final = "ignore changes"
 _HASH_LENGTH: Final = 32
 
 
@@ -38,6 +37,8 @@ class RuleRecord(FactRecord):
         uri: The file's S3 URI.
         changed_at: When a scan first read these rules; "" until one has.
         rules: Redacted descriptions by rule id (see `identify_rule`).
+        ignore_rules: Ids of those that are ignore rules.
+        override_levels: The result of `index_override_levels` for `rules`; None if it was not recorded.
         inherited: Ids of the rules that the file had when the record was created, and that no scan announced.
         seen: The `hash_rule` of each rule that the record has had.
         paged_accounts: The entries of `trusted_accounts` whose first use has a notice.
@@ -49,6 +50,8 @@ class RuleRecord(FactRecord):
     uri: str
     changed_at: Timestamp | Literal[""]
     rules: dict[str, str]
+    ignore_rules: list[str] = Field(default=[])
+    override_levels: dict[str, SeverityLevel] | None = None
     inherited: list[str] = Field(default=[])
     seen: list[str] = Field(default=[])
     paged_accounts: list[str] = Field(default=[])
@@ -84,6 +87,19 @@ class RuleRecord(FactRecord):
             }
         return added, removed
 
+    def rate_removal(self, key: str, history: FindingHistory | None) -> SeverityLevel:
+        """Return the severity of removing a rule that `find_changes` names by this id or hash.
+
+        Without an override, its findings can fall to any level, so its removal has the level that it set.
+        Any other removal is low. It is high if the kind of the rule was not recorded.
+        """
+        levels = self.override_levels
+        if key not in self.rules and history:
+            levels = history.override_levels
+        if levels is None:
+            return SeverityLevel.HIGH
+        return levels.get(key[:_HASH_LENGTH], SeverityLevel.LOW)
+
     def add_trust_notices(self, notices: Mapping[str, Notice]) -> Self:
         """Return the record with the notices, by account, of the trusted accounts that had none."""
         new = {account: notice for account, notice in notices.items() if account not in self.paged_accounts}
@@ -110,45 +126,38 @@ def track_rules(history: FindingHistory, evidence: ScanEvidence) -> FindingHisto
         used.update(history.used_rules)
 
     texts = {hash_rule(rule): inputs.redactor.sanitize_text(describe_rule(rule)) for rule in rules}
-    return history.model_copy(update={"rules": texts, "used_rules": sorted(used)})
+    update = {"rules": texts, "override_levels": index_override_levels(rules), "used_rules": sorted(used)}
+    return history.model_copy(update=update)
+
+
+def index_override_levels(rules: Iterable[FileRule]) -> dict[str, SeverityLevel]:
+    """Return the level that each severity override sets, by its `hash_rule`."""
+    return {hash_rule(rule): rule.level for rule in rules if isinstance(rule, SeverityRule)}
 
 
 def describe_rule(rule: FileRule) -> str:
     """Describe a rule without its `stack` and values. A value can be another stack's secret."""
-    text = _format_rule(replace(rule, conditions=tuple((path, MASK) for path, _ in rule.conditions)))
+    masked = replace(rule, conditions=tuple((path, MASK) for path, _ in rule.conditions))
     # The owner is only a note, and its absence would read as if nobody had added the rule.
-    return text.replace(" owner not set,", "", 1)
+    return _format_rule(masked, rule.owner)
 
 
 def build_change_notice(change: str, text: str, level: SeverityLevel, author: str = "") -> Notice:
     """Return a notice such as `New rule in line 3, by ARN: TEXT`. A removal has no `author`."""
     if author:
         change += f", by {author}"
-    return Notice(kind="rulesChanged", message=f"{change}: {text}", severity=level)
+    notice = Notice(kind="rulesChanged", message=f"{change}: {text}", severity=level)
+    if author in ("", UNKNOWN_AUTHOR):
+        return notice
+    return notice.model_copy(update={"author": author})
 
 
-def names_author(notice: Notice) -> bool:
-    """Return whether a result of `build_change_notice` names the caller who made the change."""
-    return ", by arn:" in notice.message.partition(": ")[0]
-
-
-def rate_removal(description: str) -> SeverityLevel:
-    """Return the severity of removing a rule. Without an override, its findings can fall to any level.
-
-    A removed override, such as `rate P-SG-ADMIN as high at ...`, has the level that it set. Any other is low.
-    """
-    match = re.match(r"rate \S+ as (critical|high|medium) ", description)
-    if match:
-        return SeverityLevel(match[1])
-    return SeverityLevel.LOW
-
-
-def _format_rule(rule: FileRule) -> str:
+def _format_rule(rule: FileRule, owner: str) -> str:
     """Stored histories have hashes of this text, so it must not change."""
     if isinstance(rule, TrustedAccount):
         return f"trust account {rule.account}"
 
-    effect = IGNORE_EFFECT
+    effect = "ignore changes"
     if isinstance(rule, SeverityRule):
         effect = f"rate {rule.rule or 'changes'} as {rule.level.value}"
     if isinstance(rule, IgnoreRule) and rule.max_severity is not SeverityLevel.CRITICAL:
@@ -158,15 +167,17 @@ def _format_rule(rule: FileRule) -> str:
     for path, pattern in rule.conditions:
         masked = mask_credentials(pattern, (*rule.path, *path), rule.resource_type, lambda _: MASK)
         effect += f" with {format_path(path) or 'value'} {masked!r}"
-    return (
-        f"{effect} at {format_path(rule.path) or '*'} of {rule.logical_id} (type {rule.resource_type}, "
-        f"owner {rule.owner or 'not set'}, expires {rule.expires or 'never'}): {rule.reason}"
-    )
+    details = f"type {rule.resource_type}"
+    if owner:
+        details += f", owner {owner}"
+    details += f", expires {rule.expires or 'never'}"
+    return f"{effect} at {format_path(rule.path) or '*'} of {rule.logical_id} ({details}): {rule.reason}"
 
 
 def hash_rule(rule: FileRule) -> str:
     """Return the key of a rule in a stack's finding history. It does not depend on the rule's `stack`."""
-    return hashlib.sha256(_format_rule(rule).encode()).hexdigest()[:_HASH_LENGTH]
+    text = _format_rule(rule, rule.owner or "not set")
+    return hashlib.sha256(text.encode()).hexdigest()[:_HASH_LENGTH]
 
 
 def identify_rule(rule: FileRule) -> str:

@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.formatting.timestamps import format_time, parse_timestamp
 from driftwarden.core.rules.exclusions import Exclusion, find_exclusion
-from driftwarden.findings.notices.rules import IGNORE_EFFECT, RuleRecord
+from driftwarden.findings.notices.rules import RuleRecord
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.fleet.report.collect import StoredResults, load_summaries
 from driftwarden.fleet.report.document import (
@@ -123,7 +123,7 @@ def find_unused_rules(reports: ReportBucket, status: EstateStatus) -> Iterator[s
         if record.changed_at > oldest:
             continue
         for key, text in record.rules.items():
-            if text.startswith(IGNORE_EFFECT) and key not in used:
+            if key in record.ignore_rules and key not in used:
                 yield f"a rule in {record.uri} matches nothing in any watched stack: {text}"
 
 

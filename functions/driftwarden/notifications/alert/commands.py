@@ -16,7 +16,6 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
-from driftwarden.findings.notices.rules import names_author
 from driftwarden.notifications.alert.findings import report_missing
 from driftwarden.notifications.alert.model import AlertDocument, AlertFinding, AlertKind, AlertRevertRequest
 from driftwarden.notifications.alert.notes import is_rule_file_invalid
@@ -239,7 +238,7 @@ def _list_rule_file_steps(outline: Outline, deployment: str) -> list[NextStep]:
         bucket, *prefix, _folder, _file_name = outline.rule_file.removeprefix("s3://").split("/")
         arguments += ["--source", "cdkd", "--state-bucket", bucket, "--state-prefix", "/".join(prefix)]
     check = "check who may write to the bucket"
-    if all(isinstance(update.item, Notice) and names_author(update.item) for update in outline.updates):
+    if all(isinstance(update.item, Notice) and update.item.author for update in outline.updates):
         check = "ask its author. The name is reported, and not verified"
     return [
         NextStep(advice),

@@ -10,7 +10,6 @@ from typing import Final
 
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.truncate import shorten_middle
-from driftwarden.core.rules.rule_file import INVALID_FILE
 from driftwarden.notifications.alert.model import AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.grouping import MESSAGES_PER_ACCOUNT
@@ -61,7 +60,7 @@ def list_notes(outline: Outline, kind: AlertKind) -> list[str]:
 def is_rule_file_invalid(outline: Outline) -> bool:
     """Return whether a notice says that the stored rule file cannot be used."""
     notices = (update.item for update in outline.updates if isinstance(update.item, Notice))
-    return any(notice.message.startswith(INVALID_FILE) for notice in notices)
+    return any(notice.is_rule_file for notice in notices)
 
 
 def format_extent(stacks: int, accounts: int) -> str:

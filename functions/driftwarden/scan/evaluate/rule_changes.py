@@ -19,7 +19,7 @@ from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
-from driftwarden.core.rules.ignore_rules import FileRule, TrustedAccount
+from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, TrustedAccount
 from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.notices.rules import (
@@ -27,7 +27,7 @@ from driftwarden.findings.notices.rules import (
     build_change_notice,
     describe_rule,
     identify_rule,
-    rate_removal,
+    index_override_levels,
 )
 from driftwarden.findings.storage.store import StoredRecord, locate_record
 from driftwarden.reports.document import Notice
@@ -96,6 +96,8 @@ class RuleChangeRecorder:
         if file.is_lost:
             return True  # There are no rules to compare.
         added, removed = record.find_changes(_index_rules(file.rules), self.history)
+        if record.override_levels is None:
+            return False
         if added or removed or record.alert_settings != file.alerts:
             return False
         return self.rate_exclusion is None or record.exclusions == self._redact_exclusions(file)
@@ -104,7 +106,8 @@ class RuleChangeRecorder:
         """Return the record of this file, and a notice for each change."""
         notices = []
         if file.invalid_etag not in ("", record.invalid_etag):
-            notices.append(Notice(kind="corruptObject", message=self._redact(" ".join(file.problem))))
+            message = self._redact(" ".join(file.problem))
+            notices.append(Notice(kind="corruptObject", message=message, is_rule_file=True))
         if record.changed_at and file.is_lost:
             return record.model_copy(update={"invalid_etag": file.invalid_etag}), notices
 
@@ -134,8 +137,8 @@ class RuleChangeRecorder:
             level = rate_rule(rule, rules.values())
             change = f"New rule in line {rule.line}"
             notices.append(build_change_notice(change, texts[key], level, rule.added_by))
-        for text in removed.values():
-            notices.append(build_change_notice("Removed rule", text, rate_removal(text)))
+        for key, text in removed.items():
+            notices.append(build_change_notice("Removed rule", text, record.rate_removal(key, self.history)))
 
         changed_at = record.changed_at
         if notices:
@@ -146,6 +149,8 @@ class RuleChangeRecorder:
             "changed_at": changed_at,
             # Each scan knows other secrets, so a description stays as it was first redacted.
             "rules": {key: record.rules.get(key, text) for key, text in texts.items()},
+            "ignore_rules": [key for key, rule in rules.items() if isinstance(rule, IgnoreRule)],
+            "override_levels": index_override_levels(rules.values()),
             "inherited": [key for key in record.inherited if key in rules and key not in added],
             "seen": record.add_seen([*rules, *removed]),
         }

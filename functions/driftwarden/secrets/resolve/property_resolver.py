@@ -254,19 +254,21 @@ class UnresolvedValues:
         """Record the template's unknown values."""
         for value in values:
             reason = f"{format_path(value.path)}: {value.reason}"
-            self.add(UnresolvedReference(cause=value.cause, reason=reason, fault=value.fault), value.path)
+            problem = UnresolvedReference(cause=value.cause, reason=reason, fault=value.fault)
+            self.add(problem, value.path, gap_reason=value.reason)
 
-    def add(self, problem: UnresolvedReference, path: Path) -> None:
+    def add(self, problem: UnresolvedReference, path: Path, gap_reason: str = "") -> None:
         """Record why a path cannot be compared, unless nobody can edit its value.
 
-        A path keeps its first reason, but one that the user can fix replaces it.
+        A path keeps its first reason, but one that the user can fix replaces it. The gap has the
+        problem's reason, unless there is a `gap_reason`.
         """
         if not is_editable(self._type, path):
             return
         self.problems[problem] = None
         fixable = problem.cause is NotComparedCause.REFUSED
         if fixable or path not in self.gaps:
-            reason = problem.reason.removeprefix(f"{format_path(path)}: ")
+            reason = gap_reason or problem.reason
             self.gaps[path] = Gap(path=path, reason=reason, fixable=fixable, fault=problem.fault)
         if fixable:
             self.unavailable[path] = problem.is_unavailable and self.unavailable.get(path, True)

@@ -48,7 +48,7 @@ def test_empty_log_says_so(bucket: MemoryBucket) -> None:
         ("rejected", "", "by an unknown author 2026"),
         ("accepted", "arn:ann", "by arn:ann (reported)"),
         ("ignored", "an unknown author", "by an unknown author 2026"),
-        ("opened", "probably ann", "probably by ann (reported)"),
+        ("opened", "ann", "by ann (reported)"),
         ("expired", "", "eu-west-1) 2026"),
     ],
 )
@@ -58,6 +58,12 @@ def test_only_a_name_that_the_gate_got_from_cloudtrail_is_verified(
     add_event(bucket, event, actor=actor)
     (row,) = list_rows(render_history(bucket))
     assert text in row
+
+
+def test_doubt_precedes_the_authors(bucket: MemoryBucket) -> None:
+    add_event(bucket, actor="possibly ann or bob", author="ann or bob", certainty="resource only")
+    (row,) = list_rows(render_history(bucket))
+    assert "possibly by ann or bob (reported)" in row
 
 
 def test_approval_that_a_scanner_wrote_is_named_and_not_shown(bucket: MemoryBucket) -> None:
