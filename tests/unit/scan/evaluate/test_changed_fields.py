@@ -307,7 +307,7 @@ def test_rating_of_many_edited_elements_reads_each_only_a_few_times(monkeypatch:
 
     monkeypatch.setattr(StackClassifier, "classify", measure)
     declared = build_disks(*[False] * 24)
-    resource = WatchedResource("cloudformation", build_record(declared, LAUNCH_TEMPLATE), declared)
+    resource = WatchedResource("cloudformation", make_record(LAUNCH_TEMPLATE, declared), declared)
     resource.rate(build_disks(*[True] * 24))
     assert 24 <= sum(sizes) <= 12 * 24
 
