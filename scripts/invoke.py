@@ -40,7 +40,8 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.deployment_outputs import DIGEST_OUTPUT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
 from driftwarden.core.installation import advise_change
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.model import StackId
+from driftwarden.core.stacks import list_lineage
 from driftwarden.core.text_files import read_text
 from driftwarden.fleet.deployment.lookup import Deployment, find_deployment, translate_aws_errors
 from driftwarden.fleet.deployment.scanners import find_stack_scanner
@@ -212,7 +213,7 @@ def select_stack(watched: list[StackId], event: Mapping[str, Any]) -> StackId:
         UsageError: No watched stack fits, or several do.
     """
     name = event["stack"]
-    root = StackRef(name, "").root.name
+    root = list_lineage(name)[-1]
     roots = [stack for stack in watched if stack.ref == stack.ref.root]
     named = [stack for stack in watched if stack.name == name]
     matches = named or [stack for stack in roots if stack.name == root]

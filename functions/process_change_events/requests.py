@@ -75,7 +75,7 @@ def parse_message_bodies(event: Mapping[str, Any]) -> Iterator[ChangeMessage]:
 def _parse_body(record: SQSRecord) -> ChangeMessage:
     body = record.json_body
     if POSTPONED_KEY in body:
-        return ScanEvent.model_validate(body[POSTPONED_KEY])
+        return ScanEvent.from_request(body[POSTPONED_KEY])
     detail = {**body["detail"]}
     account = detail["recipientAccountId"]
     # EventBridge sets `account`, so one member account cannot send events about another.

@@ -65,7 +65,7 @@ class PartialRunInput(GateEvent):
     account: str = ""
     stack: str
     region: str
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
     reason: FreeText
     requested_by: FreeText | None = None
     plan_id: str | None = None

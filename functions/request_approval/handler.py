@@ -28,7 +28,7 @@ from request_approval.events import (
 from request_approval.outcomes import record_outcome
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step
-from runtime.gate_events import RunInput, parse_input
+from runtime.gate_events import parse_input, parse_run_input
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
@@ -103,7 +103,7 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
         return {"reminded": False}
     environment.verifier.verify_parent(info)
 
-    run = parse_input(RunInput, last_state.input, "a run of a plan")
+    run = parse_run_input(last_state.input)
     # Used only to build the notification. The original request stored the token.
     approval = build_approval_request(
         run, execution, requested_at=last_state.entered_at, timeout_seconds=environment.approval_seconds

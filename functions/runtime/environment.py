@@ -11,10 +11,10 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.validation import describe_field, describe_problem
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredRecord
-from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
+from driftwarden.fleet.settings import LISTED_STACK_KEY, SETTINGS_ENV_VAR, ScannerSettings
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -70,6 +70,15 @@ class DeploymentEnvironment(FunctionEnvironment):
         if not settings:
             raise ValueError(f"neither {SETTINGS_ENV_VAR} nor the settings layer has a stack or a fleet")
         return settings
+
+    @field_validator("settings")
+    @classmethod
+    def _add_omitted_source(cls, settings: dict[str, ScannerSettings]) -> dict[str, ScannerSettings]:
+        """Release 0.9.0 deployed the settings of a listed cdkd stack without its source."""
+        listed = settings.get(LISTED_STACK_KEY)
+        if listed is None or listed.source:
+            return settings
+        return settings | {LISTED_STACK_KEY: listed.model_copy(update={"source": SourceKind.CDKD})}
 
     def create_sender(
         self,

@@ -21,7 +21,7 @@ from driftwarden.gate.keys import build_plan_key
 from driftwarden.gate.messages.notification import NotificationLinks, build_rejected_invocation_notification
 from driftwarden.notifications.sinks.sns import publish_notification
 from runtime.function import logger, redactor, run_with_redaction
-from runtime.gate_events import RunInput, StepInvocation, parse_input
+from runtime.gate_events import RunInput, StepInvocation, parse_input, parse_run_input
 from runtime.metrics import emit_deployment_metric
 from runtime.revert_settings import RevertEnvironment
 
@@ -87,8 +87,8 @@ class GateEnvironment(RevertEnvironment):
         """
         info = self.verifier.require_running(execution, self.run_arn)
         state = self.verifier.require_state(execution, *states)
-        run = parse_input(RunInput, state.input, "a run of a plan")
-        initial_input = parse_input(RunInput, info.input, "a run of a plan")
+        run = parse_run_input(state.input)
+        initial_input = parse_run_input(info.input)
         is_unchanged = (run.name, run.stack_id) == (initial_input.name, initial_input.stack_id)
         if info.name != run.name or not is_unchanged:
             raise UnverifiedInvocationError(

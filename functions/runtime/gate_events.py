@@ -14,6 +14,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import FINDING_ID_PATTERN
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import REGION_PATTERN, SourceKind
+from driftwarden.core.omitted_source import add_omitted_source
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.gate.documents import PLAN_ID_PATTERN, DecisionType
 from driftwarden.gate.masked_values import MaskedValueHashes
@@ -121,7 +122,7 @@ class RunInput(RevertRequest, StackFieldsMixin):
 
     plan_id: str = Field(pattern=PLAN_ID_PATTERN)
     number: int = Field(ge=1)
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
     decision: DecisionReference | None = None
     review: dict[str, Any] = {}
     reason: FreeText
@@ -158,3 +159,8 @@ def parse_input(model: type[E], raw: Any, description: str, usage: str = "") -> 
         if usage and any(detail["type"] in _WRONG_FIELD_ERRORS for detail in error.errors()):
             message += f" {usage}"
         raise UsageError(message) from None
+
+
+def parse_run_input(raw: Any) -> RunInput:
+    """Validate the input of a `run` execution, or of one of its states. Raises like `parse_input`."""
+    return parse_input(RunInput, add_omitted_source(raw), "a run of a plan")

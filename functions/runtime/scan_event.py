@@ -4,7 +4,7 @@ A scanner serves either one listed stack, which the configuration names, or flee
 discovered. A run is one pass over a fleet.
 """
 
-from typing import Any
+from typing import Any, Self
 
 from pydantic import AwareDatetime, ConfigDict, Field, ValidationError
 from pydantic.alias_generators import to_camel
@@ -12,13 +12,13 @@ from pydantic.alias_generators import to_camel
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import StackNotWatched, UsageError
 from driftwarden.core.model import REGION_PATTERN, StackId, StackRef
-from driftwarden.fleet.settings import ScannerSettings
+from driftwarden.core.omitted_source import add_omitted_source
+from driftwarden.core.settings import Source
+from driftwarden.fleet.settings import LISTED_STACK_KEY, ScannerSettings
 from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite, WriteEvent
 from runtime.environment import ScannerEnvironment, format_validation_error
 
 _MANUAL_FIELDS = ("stack", "region", "account", "source", "fleet")
-_LISTED_STACK_KEY = ""
-"""The key of a listed stack's settings. Those of a fleet are under its name."""
 
 
 class ScanEvent(ScannerSettings):
@@ -42,6 +42,7 @@ class ScanEvent(ScannerSettings):
 
     stack: str = Field(min_length=1, max_length=512)
     region: str = Field(pattern=f"^{REGION_PATTERN}$")
+    source: Source
     account: str = Field(default="", pattern=r"^(\d{12})?$")
     fleet: str = ""
     allow_destroyed: bool = False
@@ -51,6 +52,11 @@ class ScanEvent(ScannerSettings):
     touched: list[ResourceWrite] = Field(default=[])
     postponed: int = Field(default=0, ge=0)
     quota_share: float = Field(default=1, gt=0, le=1)
+
+    @classmethod
+    def from_request(cls, raw: object) -> Self:
+        """Validate a Lambda event or a queued request. Raises pydantic.ValidationError if it is invalid."""
+        return cls.model_validate(add_omitted_source(raw))
 
     def get_stack_id(self, own_account: str) -> StackId:
         """Return the stack to scan."""
@@ -110,7 +116,7 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
         PublishError: A fleet's inventory could not be read.
     """
     try:
-        event = _apply_settings(ScanEvent.model_validate(raw), environment)
+        event = _apply_settings(ScanEvent.from_request(raw), environment)
     except ValidationError as error:
         raise UsageError(
             f"The event is not a scan request: {format_validation_error(error)}. "
@@ -124,7 +130,7 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
 
 def _apply_settings(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent:
     """Overwrite the event's settings with the deployed ones, so that a caller cannot choose them."""
-    if listed := environment.settings.get(_LISTED_STACK_KEY):
+    if listed := environment.settings.get(LISTED_STACK_KEY):
         configured = _apply_listed_settings(event, listed)
     else:
         configured = _apply_fleet_settings(event, environment)

@@ -14,7 +14,7 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.errors import NestedStateNotFound, PublishError, StateError, StateNotFound
-from driftwarden.core.findings import StackReport
+from driftwarden.core.findings import NO_FINDINGS_POLICY, StackReport
 from driftwarden.core.model import StackRef, StackState, StateOrigin
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.unconfirmed import UnconfirmedRevert
@@ -186,7 +186,7 @@ def _create_author_finder(
     return AuthorFinder(
         state=state,
         events=event_history,
-        history=snapshots.history,
+        history=snapshots.get_history(state.ref),
         redact=redactor.sanitize_text,
         triggers=event.triggers,
     )
@@ -257,7 +257,11 @@ def _describe_destroyed(
     event = context.event
     others = store.get_other_stacks(event.ref)  # One of them may have taken over a resource.
     state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(etag=""), other_stacks=others)
-    report = StackReport(ref=event.ref, warnings=("The stack was destroyed: its state no longer exists.",))
+    report = StackReport(
+        ref=event.ref,
+        warnings=("The stack was destroyed: its state no longer exists.",),
+        policy=NO_FINDINGS_POLICY,
+    )
     event_history = EventHistory(clients)
     return Comparison(
         document=build_report(context, report).model_copy(update={"destroyed": True}),

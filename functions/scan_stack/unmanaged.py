@@ -77,6 +77,7 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
     usage = RuleUsage()
     settings = ScanSettings(
         undeclared="drift",
+        strict=False,  # There is no template, and a strict scan would take an empty watchlist for a deploy.
         allows_partial_reads=True,
         compare_snapshot=partial(rating.select_differences, resources),
         find_author=lambda _, finding: authors.find(finding),

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple, Self
 from pydantic import Field
 
 from driftwarden.core.arns import get_arn_account
-from driftwarden.core.settings import RoleArn, Source
+from driftwarden.core.settings import RoleArn
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.deployment.reverts import is_protected
 from driftwarden.fleet.discovery.sources import FleetDefinition
@@ -116,8 +116,6 @@ class WatchedStack(StackTable):
     """Stack name, as `driftwarden status --verbose` lists it."""
     region: Region
     """Region of the stack."""
-    # `apply_defaults` refuses a table that neither sets nor inherits this.
-    source: Source = SourceKind.CLOUDFORMATION
     role_arn: RoleArn | None = None
     """Role to assume to read state and resources in another account."""
     resource_types: list[TypeName] | None = Field(default=None, min_length=1)
@@ -125,14 +123,15 @@ class WatchedStack(StackTable):
     revert_role_arn: RoleArn | None = None
     """Role to assume for reverts in another account. Required with `revert` and `role_arn`."""
 
-    def apply_defaults(self, defaults: DeploymentDefaults) -> Self:
+    def require_source(self) -> SourceKind:
+        """Return the source. Raises ValueError if the table has neither set nor inherited one."""
         # The source decides the scanner's permissions, and a template is built without a request to AWS.
-        if "source" not in self.model_fields_set and defaults.source is None:
+        if self.source is None:
             raise ValueError(
                 f'source: say what deploys {self.name}. Add `source = "cloudformation"`, which includes the '
                 'CDK and SAM, or `source = "cdkd"`'
             )
-        return super().apply_defaults(defaults)
+        return self.source
 
     def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
         ref = self.inherit(defaults, ["source"]).ref
@@ -162,7 +161,7 @@ class WatchedStack(StackTable):
     @property
     def kinds(self) -> tuple[SourceKind, ...]:
         """The stack's source, in the form of `ScheduledFleet.kinds`."""
-        return (self.source,)
+        return (self.require_source(),)
 
     @property
     def revert_kinds(self) -> tuple[SourceKind, ...]:
@@ -171,7 +170,7 @@ class WatchedStack(StackTable):
 
     @property
     def ref(self) -> StackRef:
-        return StackRef(self.name, self.region, self.source)
+        return StackRef(self.name, self.region, self.require_source())
 
     @property
     def identity(self) -> StackIdentity:

@@ -80,7 +80,7 @@ class ScanSchedule(Construct):
             interval_minutes=compute_scan_interval(watched),
             account=get_stack_id(watched).account,
             region=watched.region,
-            source=watched.source,
+            source=watched.require_source(),
             state_bucket=get_state_bucket_name(watched),
             state_prefix=watched.state_prefix,
             role_arn=watched.role_arn,

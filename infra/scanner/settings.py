@@ -7,7 +7,7 @@ from typing import Any
 
 from aws_cdk import aws_lambda as lambda_
 
-from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
+from driftwarden.fleet.settings import LISTED_STACK_KEY, SETTINGS_ENV_VAR, ScannerSettings
 
 from ..assets.settings_layer import add_settings
 from ..config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
@@ -40,8 +40,7 @@ def add_stack_settings(
         state_prefix=watched.state_prefix,
         owner=watched.owner,
     )
-    # The keys are the names of fleets, and a listed stack is in none.
-    _add(function, {"": settings})
+    _add(function, {LISTED_STACK_KEY: settings})
 
 
 def add_fleet_settings(

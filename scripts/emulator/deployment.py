@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from driftwarden.core.model import StackId
+from driftwarden.core.model import StackId, StackRef
 from driftwarden.reports.storage.keys import build_latest_key
 from scripts.emulator.assembly import install, pack
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
@@ -175,12 +175,12 @@ class Deployment:
         return str(name)
 
     def get_latest_report(self, stack: str, region: str = REGION, account: str = ACCOUNT) -> dict[str, Any]:
-        """Wait for a stack's latest S3 report and return it."""
+        """Wait for a stack's latest S3 report and return it. `stack` is its qualified name."""
         s3 = self._emulator.client("s3")
         deadline = time.monotonic() + _TIMEOUT_SECONDS
         while True:
             try:
-                key = build_latest_key(StackId(account, region, stack))
+                key = build_latest_key(StackId.from_ref(StackRef.from_qualified_name(stack, region), account))
                 found = s3.get_object(Bucket=self.outputs["ReportsBucket"], Key=key)
                 return dict(json.loads(found["Body"].read()))
             except s3.exceptions.NoSuchKey:

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import LiveResource, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import LiveResource, ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
@@ -103,7 +103,9 @@ def build(client: Callable[[str], Any], *, times: int = 1, mix: Sequence[Resourc
             )
             records[logical_id] = capture(record, access)
     origin = StateOrigin(bucket="bench", key="bench", etag="bench")
-    return StackState(ref=StackRef("Bench", REGION), version=8, records=records, origin=origin)
+    return StackState(
+        ref=StackRef("Bench", REGION, SourceKind.CDKD), version=8, records=records, origin=origin
+    )
 
 
 def create_unlimited_access() -> ReadAccess:

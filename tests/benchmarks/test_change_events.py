@@ -17,7 +17,7 @@ from typing import Any, Final
 import pytest
 from botocore.client import BaseClient
 
-from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.findings.schedule import SLOTS_PER_REGION
 from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES
@@ -227,7 +227,7 @@ class MemoryHub:
                 )
                 for name in (f"{number}-{queue}" for queue in range(4))
             }
-            ref = StackRef(f"app{number}", region)
+            ref = StackRef(f"app{number}", region, SourceKind.CDKD)
             state = StackState(ref=ref, version=8, records=records, origin=StateOrigin(etag="e"))
             index = build_resource_index(state, account=account, scanner="arn:")
             self.objects[build_resource_index_key(index.stack_id)] = index.to_json_bytes()

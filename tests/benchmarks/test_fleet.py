@@ -17,6 +17,7 @@ from typing import Any, Final
 import botocore.endpoint
 import pytest
 
+from driftwarden.core.model import SourceKind
 from driftwarden.reports.document import ScanReport
 from driftwarden.scan.read import quotas
 from driftwarden.scan.snapshots.store import SnapshotStore
@@ -95,7 +96,10 @@ def _scan(stack: str, topic: str) -> ScanReport:
         request_id=f"scan-{stack}", account=ACCOUNT, function="", remaining=timedelta(days=1)
     )
     context = create_context(
-        ScanEvent(stack=stack, region=REGION), invocation, load_environment(topic), stack
+        ScanEvent(stack=stack, region=REGION, source=SourceKind.CDKD),
+        invocation,
+        load_environment(topic),
+        stack,
     )
     comparison = run_scan(
         context, SnapshotStore(context.bucket.clients, context.bucket, None), ScanProgress()

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import Outcome, StackRef, StateOrigin
+from driftwarden.core.model import Outcome, SourceKind, StackRef, StateOrigin
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.formats import FORMATS
 from driftwarden.secrets import Redactor
@@ -40,7 +40,7 @@ def report() -> StackReport:
         for number in range(RESOURCES)
     )
     origin = StateOrigin(bucket="state", key="state.json", etag="1")
-    return make_report(*findings, ref=StackRef("Shop", "eu-west-1"), origin=origin)
+    return make_report(*findings, ref=StackRef("Shop", "eu-west-1", SourceKind.CDKD), origin=origin)
 
 
 def _build_redactor() -> Redactor:

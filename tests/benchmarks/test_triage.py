@@ -107,7 +107,10 @@ def test_overhead_of_a_scan_without_alerts(
             bucket = ReportBucket(clients, "reports")
             snapshots = SnapshotStore(clients, bucket, None)
             (report,) = scan_states(
-                [state], clients, redactor=redactor, settings=ScanSettings(compare_snapshot=snapshots.compare)
+                [state],
+                clients,
+                redactor=redactor,
+                settings=ScanSettings(compare_snapshot=snapshots.compare, strict=False),
             )
             now = datetime.now(UTC) + later
             document = build_scan_report(
@@ -120,7 +123,7 @@ def test_overhead_of_a_scan_without_alerts(
             finder = AuthorFinder(
                 state=state,
                 events=EventHistory(clients),
-                history=snapshots.history,
+                history=snapshots.get_history(state.ref),
                 redact=redactor.sanitize_text,
             )
             comparison = Comparison(document=document, owner=None, author_finder=finder)

@@ -12,7 +12,7 @@ from typing import Any, Final
 import pytest
 
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.reports.storage.keys import build_history_key
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.sample_stacks import SampleStacks
@@ -45,7 +45,7 @@ class Scenario:
         s3 = self.emulator.client("s3")
         location = {
             "Bucket": self.deployment.outputs["ReportsBucket"],
-            "Key": build_history_key(StackId(ACCOUNT, REGION, STACK)),
+            "Key": build_history_key(StackId(ACCOUNT, REGION, STACK, SourceKind.CDKD)),
         }
         history = s3.get_object(**location)["Body"].read().decode()
         moved = _TIMESTAMP.sub(lambda found: format_timestamp(parse_timestamp(found[0]) - time), history)

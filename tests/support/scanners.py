@@ -17,6 +17,7 @@ from driftwarden.core.model import (
     LiveResource,
     Properties,
     ResourceState,
+    SourceKind,
     StackRef,
     StackState,
     StateOrigin,
@@ -32,7 +33,7 @@ from driftwarden.secrets import OfflineResolver
 from driftwarden.secrets.output.declaration_hashes import hash_value
 from tests.support.scan.states import scan_states
 
-REF = StackRef("Shop", "eu-west-1")
+REF = StackRef("Shop", "eu-west-1", SourceKind.CDKD)
 
 
 _CLIENTS = Clients(region=REF.region)
@@ -64,7 +65,7 @@ def make_scanner(
         context=ComparisonContext(
             region=REF.region, account_id="111122223333", stack=REF.name, siblings=records
         ),
-        policy=DriftPolicy(undeclared=undeclared),
+        policy=DriftPolicy(undeclared=undeclared, strict=False),
     )
 
 
@@ -100,7 +101,7 @@ def scan_offline(
     origin = StateOrigin(bucket="b", key="k", etag=hash_value(repr(records)))
     states = [
         StackState(
-            ref=StackRef(name, REF.region),
+            ref=StackRef(name, REF.region, SourceKind.CDKD),
             version=8,
             records=records,
             origin=origin,
@@ -108,6 +109,7 @@ def scan_offline(
         )
         for name in stacks
     ]
+    settings.setdefault("strict", False)
     clients = Clients(region=REF.region)
     clients.__dict__["account_id"] = "111122223333"
     with (

@@ -266,7 +266,7 @@ class DriftPolicy:
         fail_on: If set, findings of every kind count from this severity, and no others.
     """
 
-    strict: bool = False
+    strict: bool
     undeclared: UndeclaredMode = "report"
     fail_on: SeverityLevel | None = None
 
@@ -277,6 +277,10 @@ class DriftPolicy:
         if kind in (Kind.UNDECLARED, Kind.ADDITION):
             return self.undeclared == "drift"
         return True
+
+
+NO_FINDINGS_POLICY: Final = DriftPolicy(strict=False)
+"""For a report that cannot have findings, such as that of a failed scan. Any policy would do."""
 
 
 def counts_as_drift(finding: Finding, policy: DriftPolicy) -> bool:
@@ -305,7 +309,7 @@ class StackReport:
     ref: StackRef
     findings: tuple[Finding, ...] = ()
     resources: tuple[RedactedResource, ...] = ()
-    policy: DriftPolicy = field(default_factory=DriftPolicy)
+    policy: DriftPolicy
     origin: StateOrigin | None = None
     warnings: tuple[str, ...] = ()
     during_deployment: str = ""

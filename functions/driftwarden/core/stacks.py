@@ -19,13 +19,18 @@ class SourceKind(StrEnum):
     CLOUDFORMATION = "cloudformation"
 
 
+def list_lineage(name: str) -> tuple[str, ...]:
+    """Return a stack's name, then its ancestors' names. A nested stack is named `{parent}~{logicalId}`."""
+    return tuple(name.rsplit("~", depth)[0] for depth in range(name.count("~") + 1))
+
+
 @dataclass(frozen=True, slots=True, order=True)
 class StackRef:
     """Identifies a stack within one account. One CDK app gives a stack the same name in both sources."""
 
     name: str
     region: str
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
 
     @classmethod
     def from_qualified_name(cls, qualified_name: str, region: str) -> StackRef:
@@ -53,8 +58,8 @@ class StackRef:
 
     @property
     def lineage(self) -> tuple[str, ...]:
-        """The stack's name, then its ancestors' names. A nested stack is named `{parent}~{logicalId}`."""
-        return tuple(self.name.rsplit("~", depth)[0] for depth in range(self.name.count("~") + 1))
+        """See `list_lineage`."""
+        return list_lineage(self.name)
 
     @property
     def root(self) -> StackRef:
@@ -75,7 +80,7 @@ class StackId:
     account: str
     region: str
     name: str
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
 
     @classmethod
     def from_ref(cls, ref: StackRef, account: str) -> StackId:

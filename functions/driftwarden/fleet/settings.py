@@ -12,7 +12,9 @@ from driftwarden.core.settings import Source
 from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
 
 SETTINGS_ENV_VAR: Final = "SCANNER_SETTINGS"
-"""A JSON object with the `ScannerSettings` of each fleet by name, or of a listed stack under the key ""."""
+"""A JSON object with the `ScannerSettings` of each fleet by name, or those of a listed stack."""
+LISTED_STACK_KEY: Final = ""
+"""The key of a listed stack's settings in that object."""
 
 
 class ScannerSettings(JsonModel):
@@ -22,6 +24,7 @@ class ScannerSettings(JsonModel):
 
     Attributes:
         scan_target: Name of the listed stack, which is in `target_region`.
+        source: The source of the listed stack; None for a fleet.
         excluded_nested_stacks: Names of the nested stacks that have their own scanners.
         owner: Owner to use if the stack has no tag with the key `owner_tag`.
         scan_interval_minutes: Longest time between two scheduled scans or runs; 0 if unknown.
@@ -33,7 +36,7 @@ class ScannerSettings(JsonModel):
     scan_target: str = ""
     target_region: str = ""
     excluded_nested_stacks: list[str] = Field(default=[])
-    source: Source = SourceKind.CDKD
+    source: Source | None = None
     role_arn: str | None = Field(default=None, pattern=r"^arn:[^:]+:iam::\d{12}:role/.+$")
     state_bucket: str | None = None
     state_prefix: str | None = None

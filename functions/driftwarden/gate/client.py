@@ -64,7 +64,7 @@ class RequestSummary(LenientModel):
     account: str = ""
     stack: str
     region: str
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
     scope: dict[str, Any] | None
     requested_by: str | None
     reason: str

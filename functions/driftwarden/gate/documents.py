@@ -13,6 +13,7 @@ from pydantic import Field
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SourceKind
+from driftwarden.core.omitted_source import StoredStackModel
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.remediation.apply.remaining import RemainingDrift
@@ -45,14 +46,14 @@ class PlanDocument(_GateDocument):
     plan: PlanContent
 
 
-class _StackDocument(_GateDocument, StackFieldsMixin):
+class _StackDocument(_GateDocument, StoredStackModel, StackFieldsMixin):
     """Base class for documents about one stack."""
 
     schema_version: Literal[1]
     account: str = ""
     stack: str
     region: str
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
 
 
 class _RunDocument(_StackDocument):

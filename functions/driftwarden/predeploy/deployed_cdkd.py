@@ -14,7 +14,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import StateError, ValueUnavailable
-from driftwarden.core.model import ResourceState, StackRef, StackState
+from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState
 from driftwarden.core.property_paths import get_value
 from driftwarden.keep.template.next_values import mark_undetermined
 from driftwarden.predeploy.deployed import SSM_REFERENCE, AccountAccess, DeployedStack
@@ -85,11 +85,13 @@ class CdkdStack(DeployedStack):
             match entry:
                 case {"exportName": export, "sourceStack": str(stack), "sourceRegion": str(region)}:
                     if export == name:
-                        return self._load_producer(StackRef(stack, region)).get_output(name)
+                        return self._load_producer(StackRef(stack, region, SourceKind.CDKD)).get_output(name)
         raise ValueUnavailable("the stack did not import it from a cdkd stack before")
 
     def get_stack_output(self, reference: OutputReference) -> Any:
-        return self._load_producer(StackRef(reference.stack, reference.region)).get_output(reference.name)
+        return self._load_producer(StackRef(reference.stack, reference.region, SourceKind.CDKD)).get_output(
+            reference.name
+        )
 
     def _load_producer(self, ref: StackRef) -> CdkdStack:
         if ref not in self._producers:

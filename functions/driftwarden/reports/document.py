@@ -14,13 +14,14 @@ from pydantic import Field
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import RoleNotAssumed, StateNotFound
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.core.findings import DriftPolicy, Finding, ResourceResult
+from driftwarden.core.findings import NO_FINDINGS_POLICY, Finding, ResourceResult
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import (
     SeverityLevel,
     SourceKind,
 )
+from driftwarden.core.omitted_source import StoredStackModel
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.reports.display import count_levels, get_identifiers, sort_uncompared
@@ -106,7 +107,7 @@ class Notice(LenientModel):
         return self.model_copy(update={"message": f"{self.message} {sentence}"})
 
 
-class ScanReport(VersionedModel, StackFieldsMixin):
+class ScanReport(VersionedModel, StoredStackModel, StackFieldsMixin):
     """The report of one scan of a stack. A failed scan has `error` and no `findings` or `resources`.
 
     `scannedResources` lists the logical ids in the scope of a partial scan, and is empty for a full scan.
@@ -121,14 +122,14 @@ class ScanReport(VersionedModel, StackFieldsMixin):
     account: str
     stack: str
     region: str
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
     started_at: Timestamp
     finished_at: Timestamp
     exit_status: Literal[0, 1, 2]
     state: StoredOrigin | None = None
     scanner: ScannerInfo | None = None
     summary: ScanSummary
-    policy: StoredPolicy = Field(default_factory=DriftPolicy)
+    policy: StoredPolicy = Field(default_factory=lambda: NO_FINDINGS_POLICY)  # A failed scan stores none.
     findings: list[StoredFinding]
     resources: list[StoredResource]
     warnings: list[str] = Field(default=[])

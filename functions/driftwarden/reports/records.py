@@ -29,6 +29,8 @@ _NOT_STORED: Final = {
     Finding: {"evidence"},
     ResourceResult: {"hashed_paths", "lists", "unknown_paths", "withheld_paths"},
 }
+_OMITTED_VALUES: Final[dict[type, dict[str, Any]]] = {DriftPolicy: {"strict": False}}
+"""The values that JSON omits although the dataclass requires the field."""
 
 
 class _StoredField(NamedTuple):
@@ -57,7 +59,7 @@ class Record:
             parsed = validate(value)
             stored = vars(parsed)
             values = {name: stored[name] for name in parsed.model_fields_set}
-            return cls(**values)
+            return cls(**(_OMITTED_VALUES.get(cls, {}) | values))
 
         serializer = core_schema.plain_serializer_function_ser_schema(dump_record)
         return core_schema.no_info_wrap_validator_function(
@@ -109,8 +111,9 @@ def _list_fields(cls: Any) -> list[_StoredField]:
         if item.name in _NOT_STORED.get(cls, ()):
             continue
         key = _ALIASES.get(item.name) or to_camel(item.name)
-        is_required = item.default is MISSING and item.default_factory is MISSING
-        stored.append(_StoredField(item.name, key, item.default, is_required))
+        default = _OMITTED_VALUES.get(cls, {}).get(item.name, item.default)
+        is_required = default is MISSING and item.default_factory is MISSING
+        stored.append(_StoredField(item.name, key, default, is_required))
     return stored
 
 

@@ -45,7 +45,7 @@ class ScanSettings:
     """
 
     undeclared: UndeclaredMode = "report"
-    strict: bool = False
+    strict: bool
     follows_cdkd: bool = False
     removes_additions: bool = False
     includes_unsettled: bool = False

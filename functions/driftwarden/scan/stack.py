@@ -21,7 +21,7 @@ from typing import Final, TypeAlias
 from driftwarden.aws.clients import Clients
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateError
-from driftwarden.core.findings import ResourceResult, StackReport
+from driftwarden.core.findings import NO_FINDINGS_POLICY, ResourceResult, StackReport
 from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, SourceKind, StackRef, StackState
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.resources.skipped import is_skipped
@@ -66,7 +66,7 @@ class StackScanDetails:
     """A stack's redacted report, with the scan result of each resource. The results contain secrets."""
 
     scanner: ResourceScanner
-    settings: ScanSettings = field(default_factory=ScanSettings)
+    settings: ScanSettings
     results: tuple[ResourceScanResult, ...]
     report: StackReport
 
@@ -273,7 +273,7 @@ def build_unreadable_report(ref: StackRef, reason: str, redactor: Redactor) -> S
         cause=NotComparedCause.UNREADABLE_MAP,
         reason=reason,
     )
-    return StackReport(ref=ref, resources=(redactor.redact_resource(resource),))
+    return StackReport(ref=ref, resources=(redactor.redact_resource(resource),), policy=NO_FINDINGS_POLICY)
 
 
 def rescan_resource(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 
 DEFAULT_PREFIX = "cdkd"
 
@@ -50,9 +50,9 @@ class StateKeys:
             return None
         match key[len(self.root) :].split("/"):
             case [name, region, "state.json"] if name and region and name not in _RESERVED_NAMES:
-                return StackRef(name, region)
+                return StackRef(name, region, SourceKind.CDKD)
             case [name, "state.json"] if name and name not in _RESERVED_NAMES:
-                return StackRef(name, "")
+                return StackRef(name, "", SourceKind.CDKD)
         return None
 
 

@@ -26,6 +26,7 @@ from driftwarden.core.model import (
     NotComparedCause,
     Provenance,
     ResourceState,
+    SourceKind,
     StackRef,
     StackState,
     StateOrigin,
@@ -161,7 +162,7 @@ class StackBody(StateModel):
         """Return the parent stack, if any. `region` is the default for a missing `parentRegion`."""
         if not self.parent_stack:
             return None
-        return StackRef(self.parent_stack, self.parent_region or region)
+        return StackRef(self.parent_stack, self.parent_region or region, SourceKind.CDKD)
 
 
 def decode_document(body: bytes, ref: StackRef, origin: StateOrigin) -> dict[str, Any]:

@@ -261,7 +261,7 @@ class StateStore(StackSource):
         for name in legacy_names:
             region = self._read_legacy_region(name)
             if region or name not in migrated_names:
-                stacks.add(StackRef(name, region))
+                stacks.add(StackRef(name, region, SourceKind.CDKD))
         return {ref: etags.get(ref, "") for ref in sorted(stacks)}
 
     def _read_legacy_region(self, name: str) -> str:
@@ -269,7 +269,9 @@ class StateStore(StackSource):
         if stored is None:
             return ""
         try:
-            return get_legacy_region(decode_document(stored.body, StackRef(name, ""), stored.origin))
+            return get_legacy_region(
+                decode_document(stored.body, StackRef(name, "", SourceKind.CDKD), stored.origin)
+            )
         except StateUnreadable:
             return ""
 

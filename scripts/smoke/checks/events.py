@@ -102,7 +102,7 @@ def check_author(clients: Clients, stack: str, *, code_hash: str, role: str, sec
         finder = AuthorFinder(
             state=state,
             events=EventHistory(clients),
-            history=FindingHistory(stack=stack, region=clients.region),
+            history=FindingHistory.from_ref(state.ref),
             redact=Redactor().sanitize_text,
         )
         return finder.find_new("Function", (CODE_HASH,), code_hash)

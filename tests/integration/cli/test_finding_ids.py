@@ -20,7 +20,7 @@ from tests.support.handlers.shop_stack import REFERENCE, ShopStack, drift, edit,
 
 __all__ = ["queue", "shop"]
 
-SHOP = StackId("123456789012", "us-east-1", "Shop")
+SHOP = StackId("123456789012", "us-east-1", "Shop", SourceKind.CDKD)
 TIMEOUT = compute_finding_id(SHOP, "Orders", "VisibilityTimeout")
 TOKENS = [f"ghp_{letter}7Qx2LmZ9vT4kR8sW1nY5cH3jF6dP0uGe2Ba" for letter in "AB"]
 

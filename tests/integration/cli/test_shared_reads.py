@@ -64,7 +64,7 @@ def index(requests: Requests) -> dict[str, str]:
     clients = Clients(region=REGION)
     options = OwnershipOptions(storage=IndexStorage(clients, "reports", ACCOUNT))
     source = open_source(SourceKind.CDKD, clients, ownership=options)
-    assert list(source.get_other_stacks(StackRef("Shop", REGION)).find_by_type(POLICY_TYPE))
+    assert list(source.get_other_stacks(StackRef("Shop", REGION, SourceKind.CDKD)).find_by_type(POLICY_TYPE))
     (stored,) = s3.list_objects_v2(Bucket="reports")["Contents"]
     summaries._cache.clear()
     requests.clear()

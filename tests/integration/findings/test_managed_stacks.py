@@ -64,7 +64,7 @@ def read_objects(account: MemoryAccount, part: str) -> str:
 def test_root_name_selects_the_tool_of_a_cloudformation_stack(name: str, tool: str | None) -> None:
     found = find_managing_tool(StackRef(name, REGION, SourceKind.CLOUDFORMATION))
     assert (found and found.name) == tool
-    assert find_managing_tool(StackRef(name, REGION)) is None
+    assert find_managing_tool(StackRef(name, REGION, SourceKind.CDKD)) is None
 
 
 def test_routine_operations_are_listed_but_are_not_drift(estate: ToolEstate) -> None:

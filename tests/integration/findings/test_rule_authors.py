@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.authors import attach_authors
 from driftwarden.core.rules.rule_file import parse_rule_file
 from tests.support.cli.runner import invoke_cli_without_capsys
@@ -55,7 +56,10 @@ def store(stack: WatchedStack, text: str, caller: str) -> None:
 
 def list_authors(stack: WatchedStack) -> list[str]:
     body = stack.objects[stack.ignore_file]
-    return [rule.added_by for rule in attach_authors(parse_rule_file(body, ""), body.decode()).rules]
+    return [
+        rule.added_by
+        for rule in attach_authors(parse_rule_file(body, "", SourceKind.CLOUDFORMATION), body.decode()).rules
+    ]
 
 
 def list_ignored(stack: WatchedStack) -> list[str]:

@@ -230,7 +230,10 @@ class TestExecution:
         monkeypatch.setattr(StackLock, "_delete", lambda _: None)
         gate.execute(plan)
         control = open_source(SourceKind.CDKD, Clients(), state_bucket="state", state_prefix="cdkd").control
-        ref, revert = StackRef("Shop", "us-east-1"), f"the revert of plan {plan['planId'][:12]}"
+        ref, revert = (
+            StackRef("Shop", "us-east-1", SourceKind.CDKD),
+            f"the revert of plan {plan['planId'][:12]}",
+        )
         assert control.get_lock_status(ref).activity == f"the stack is locked for {revert}"
         with pytest.raises(LockHeld, match=f"locked by {revert} "):
             control.lock(ref, LockOperation.ACCEPT).acquire()

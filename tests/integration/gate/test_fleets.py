@@ -12,7 +12,7 @@ import pytest
 
 from driftwarden.core.errors import DriftwardenError, GateError, PlanMismatch, UsageError
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.reports.storage.keys import build_history_key, build_latest_key, build_resource_index_key
 from tests.support.gate.actions import approve_and_execute, open_request
 from tests.support.gate.harness import GateHarness, get_id
@@ -64,7 +64,7 @@ class Member:
 
     @property
     def stack(self) -> StackId:
-        return StackId(self.account, REGION, "Shop")
+        return StackId(self.account, REGION, "Shop", SourceKind.CDKD)
 
     @property
     def finding(self) -> str:
@@ -157,7 +157,7 @@ def test_fleet_in_the_own_account_uses_the_gates_roles(
         monkeypatch.setenv(name, arn)
     boto3.client("iam").create_role(RoleName="writer", AssumeRolePolicyDocument="{}")
     configure({"own": make_fleet() | {"stateBucket": "state"}})
-    mark_scanned(gate, StackId(ACCOUNT, REGION, "Shop"))
+    mark_scanned(gate, StackId(ACCOUNT, REGION, "Shop", SourceKind.CDKD))
     gate.drift()
     assert approve_and_execute(gate, findings=[get_id("Orders")])["ending"] == "reverted"
     assert list_assumed_roles(gate) == {*roles.values()}
@@ -315,11 +315,13 @@ class TestCompromisedScanner:
             }
         )
         for stack in (
-            StackId(f"{MEMBER}:role", REGION, "Cart"),
-            StackId(MEMBER, "example.test", "Cart"),
-            StackId(MEMBER, REGION, f"arn:aws:cloudformation:{REGION}:{MEMBER}:stack/Shop/1"),
-            StackId(MEMBER, REGION, "Cart/../Shop"),
-            StackId(MEMBER, REGION, "Shop~Child"),
+            StackId(f"{MEMBER}:role", REGION, "Cart", SourceKind.CDKD),
+            StackId(MEMBER, "example.test", "Cart", SourceKind.CDKD),
+            StackId(
+                MEMBER, REGION, f"arn:aws:cloudformation:{REGION}:{MEMBER}:stack/Shop/1", SourceKind.CDKD
+            ),
+            StackId(MEMBER, REGION, "Cart/../Shop", SourceKind.CDKD),
+            StackId(MEMBER, REGION, "Shop~Child", SourceKind.CDKD),
         ):
             self.forge(gate, stack, get_role(MEMBER))
             with pytest.raises(GateError, match="does not allow reverts"):

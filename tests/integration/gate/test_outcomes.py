@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed, UsageError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.gate.client import PlanRecord
 from driftwarden.gate.documents import PlanDocument, RunOutcome
 from driftwarden.gate.messages import review
@@ -195,7 +195,7 @@ def test_truncated_review_keeps_risks_first_and_requires_the_complete_id(
 def test_unreadable_acceptances_warn_about_reverts_and_block_removals(gate: GateHarness) -> None:
     gate.drift("Orders")
     add_public_policy(gate)
-    key = StateKeys("cdkd").build_acceptances_key(StackRef("Shop", "us-east-1"))
+    key = StateKeys("cdkd").build_acceptances_key(StackRef("Shop", "us-east-1", SourceKind.CDKD))
     gate.harness.s3.put_object(Bucket="state", Key=key, Body=b"{")
     review = gate.plan(removals=True)["review"]
     assert [w["logicalId"] for w in review["warnings"] if "was accepted" in w["warning"]] == ["Orders"]

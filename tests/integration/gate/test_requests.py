@@ -17,7 +17,7 @@ from driftwarden.core.errors import (
     UsageError,
 )
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.gate.client import ApprovalClient, GateResources
 from tests.support.cli.printed_commands import find_command, find_input
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke
@@ -156,7 +156,13 @@ class TestFindings:
         with pytest.raises(UsageError, match="no stack that allows reverts"):
             gate.plan(findings=[get_id("Orders")])
         with pytest.raises(DriftwardenError):
-            gate.plan(findings=[compute_finding_id(StackId("999999999999", "us-east-1", "Shop"), "A", "B")])
+            gate.plan(
+                findings=[
+                    compute_finding_id(
+                        StackId("999999999999", "us-east-1", "Shop", SourceKind.CDKD), "A", "B"
+                    )
+                ]
+            )
         assert "AssumeRole" in dict(gate.calls.recorded)
 
     def test_forged_history_changes_only_the_editor_in_the_review(self, drifted_gate: GateHarness) -> None:

@@ -18,7 +18,7 @@ from driftwarden.core.errors import (
     UsageError,
 )
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import (
@@ -283,7 +283,9 @@ def test_only_verified_findings_are_marked_reverted(gate: GateHarness) -> None:
     paths = [("Orders", "VisibilityTimeout"), ("Returns", "VisibilityTimeout"), ("Orders", "DelaySeconds")]
     findings = [
         TrackedFinding(
-            key=compute_finding_key(StackId("123456789012", "us-east-1", "Shop"), name, path),
+            key=compute_finding_key(
+                StackId("123456789012", "us-east-1", "Shop", SourceKind.CDKD), name, path
+            ),
             logical_id=name,
             type="AWS::SQS::Queue",
             path=path,
@@ -299,7 +301,9 @@ def test_only_verified_findings_are_marked_reverted(gate: GateHarness) -> None:
         for name, path in paths
     ]
     key = "findings/123456789012/us-east-1/Shop.json"
-    body = FindingHistory(stack="Shop", region="us-east-1", findings=findings).to_json_bytes()
+    body = FindingHistory(
+        stack="Shop", region="us-east-1", source=SourceKind.CDKD, findings=findings
+    ).to_json_bytes()
     gate.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
     gate.execute(plan)
     gate.verify(plan)

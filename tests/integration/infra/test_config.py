@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.discovery.sources import build_fleet_sources
 from infra.config.models import load_config
 from infra.config.review import iter_warnings, reject_placeholders
@@ -46,8 +46,8 @@ def test_fleet_example_selects_stacks_and_owners() -> None:
     _, shops, _ = load_config(ROOT / "infra" / "examples/fleets.toml").fleets
     source, *others = build_fleet_sources(shops.discovery_settings)
     assert (len(others), source.get_owner("Billing")) == (3, "team-payments")  # two accounts, two sources
-    assert source.includes(StackRef("Shop-web", "eu-west-1"))
-    assert not source.includes(StackRef("Shop-web", "us-east-1"))
+    assert source.includes(StackRef("Shop-web", "eu-west-1", SourceKind.CDKD))
+    assert not source.includes(StackRef("Shop-web", "us-east-1", SourceKind.CDKD))
 
 
 @pytest.mark.parametrize("name", ["watched-stacks.example", "examples/hundreds-of-stacks"])

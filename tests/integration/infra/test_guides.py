@@ -12,6 +12,7 @@ import click
 import pytest
 
 from driftwarden.cli.program import program
+from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.rule_file import parse_rule_file
 from infra.config.models import load_config
 from tests.support.docs.guides import BLOCK, PAGES
@@ -44,7 +45,7 @@ def test_example_commands_parse(monkeypatch: pytest.MonkeyPatch, tmp_path: Path)
 def test_example_settings_are_valid(text: str, tmp_path: Path) -> None:
     keys = tomllib.loads(text).keys()
     if keys <= RULE_FILE_KEYS:
-        parse_rule_file(text.encode(), "example")
+        parse_rule_file(text.encode(), "example", SourceKind.CLOUDFORMATION)
         return
     # An example may be only the `[defaults]`, or only the lines to add to a fleet.
     before, after = "" if keys <= CONFIG_TABLES else FLEET, FLEET if keys == {"defaults"} else ""

@@ -289,7 +289,7 @@ def test_accepted_trigger_does_not_hide_the_loss_of_the_stacks_own(
         "Managed": True,
         "NotificationConfiguration": {"QueueConfigurations": [own]},
     }
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     sandbox.record("Triggers", "Custom::S3BucketNotifications", "triggers", custom, observed=False)
     sandbox.record("Files", "AWS::S3::Bucket", "files", {"BucketName": "files"}, observed=observed)
     for triggers in ([own, added], [added]):
@@ -310,7 +310,7 @@ def test_accepted_bus_policy_hides_no_later_statement(sandbox: Sandbox, observed
 
     events.create_event_bus(Name="bus")
     allow("111122223333")
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     sandbox.record("Bus", "AWS::Events::EventBus", "bus", {"Name": "bus"}, observed=observed)
     for account in ("444455556666", "777788889999"):
         allow(account)

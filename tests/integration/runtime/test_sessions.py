@@ -17,7 +17,7 @@ from tests.support.handlers.scanner import ScannerHarness
 from tests.support.memory.memory_aws import build_client_error
 
 ROLE = "arn:aws:iam::444455556666:role/driftwarden-reader"
-EVENT = ScanEvent.model_validate({"stack": "Shop", "region": "us-east-1", "roleArn": ROLE})
+EVENT = ScanEvent.from_request({"stack": "Shop", "region": "us-east-1", "roleArn": ROLE})
 AssumeRoleCalls = list[dict[str, Any]]
 
 

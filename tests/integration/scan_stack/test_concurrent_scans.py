@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.reports.storage.keys import build_history_key, build_latest_key, build_snapshot_key
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.state.stepped_program import SteppedProgram, enable_stepping
 
-STACK = StackId("123456789012", "us-east-1", "Shop")
+STACK = StackId("123456789012", "us-east-1", "Shop", SourceKind.CDKD)
 EVENT = {"stack": STACK.name, "region": STACK.region}
 STATE = f"cdkd/{STACK.name}/{STACK.region}/state.json"
 

@@ -511,7 +511,7 @@ class ConcurrentScans:
     def _scan_stack(self, name: str) -> None:
         self._thread.has_read = False
         request = {"stack": name, "region": REGION, "scheduledTime": datetime.now(UTC).isoformat()}
-        event = ScanEvent.model_validate_json(json.dumps(request | SETTINGS))
+        event = ScanEvent.from_request(request | SETTINGS)
         function = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:{name}"
         invocation = LambdaInvocation(
             request_id=name, account=ACCOUNT, function=function, remaining=timedelta(minutes=15)

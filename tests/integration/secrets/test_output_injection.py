@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.findings import (
+    DriftPolicy,
     Finding,
     Gap,
     GapCause,
@@ -30,6 +31,7 @@ from driftwarden.core.model import (
     Outcome,
     Severity,
     SeverityLevel,
+    SourceKind,
     StackRef,
 )
 from driftwarden.core.redacted import RedactedPath, mark_redacted
@@ -88,7 +90,11 @@ def build_report(text: str) -> StackReport:
         reason=text,
     )
     return StackReport(
-        ref=StackRef(text, text), findings=findings, resources=(RedactedResource(resource),), warnings=(text,)
+        ref=StackRef(text, text, SourceKind.CDKD),
+        findings=findings,
+        resources=(RedactedResource(resource),),
+        warnings=(text,),
+        policy=DriftPolicy(strict=False),
     )
 
 

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from driftwarden.compare import ComparisonContext, ComparisonResult, compare
-from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.remediation.write.desired import build_desired
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
 from driftwarden.secrets import OfflineResolver, resolve_baseline
@@ -45,7 +45,7 @@ class Deployed:
             cdkd_capture=capture,
         )
         state = StackState(
-            ref=StackRef("Shop", REGION),
+            ref=StackRef("Shop", REGION, SourceKind.CDKD),
             version=1,
             records=records,
             origin=StateOrigin(bucket="", key="", etag=""),

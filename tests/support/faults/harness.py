@@ -17,7 +17,7 @@ from driftwarden.aws import clients as clients_module
 from driftwarden.aws.client_config import ClientKind, build_config
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import LiveResource, ResourceState, StackRef
+from driftwarden.core.model import LiveResource, ResourceState, SourceKind, StackRef
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
@@ -72,7 +72,7 @@ class FaultHarness:
     def scan(self, stack: str) -> StackReport:
         """Scan with new clients, so that no connections or throttle counts carry over."""
         clients = Clients(region=REGION)
-        (report,) = scan_states([StateStore(clients).load(StackRef(stack, REGION))], clients)
+        (report,) = scan_states([StateStore(clients).load(StackRef(stack, REGION, SourceKind.CDKD))], clients)
         return report
 
     def create_queues(self, prefix: str, number: int) -> list[str]:

@@ -29,6 +29,7 @@ RUN_FIELDS: dict[str, Any] = {
     "number": 1,
     "stack": "Shop",
     "region": "eu-central-1",
+    "source": "cdkd",
 }
 LINKS = NotificationLinks(
     document=ReportLocation(bucket="reports", key="plan.json", region="eu-central-1"),
@@ -61,6 +62,7 @@ def make_plan(*entries: dict[str, Any], **fields: Any) -> PlanContent:
         "account": "111122223333",
         "stack": "Shop",
         "region": "eu-central-1",
+        "source": "cdkd",
         "state": STATE,
         "resources": [entry for entry in entries if "properties" in entry],
         "removals": [entry for entry in entries if "items" in entry],

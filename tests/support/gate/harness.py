@@ -16,7 +16,7 @@ import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.gate.run_names import build_run_name
 from tests.support.clients import get_client
 from tests.support.gate.step_functions import (
@@ -40,7 +40,7 @@ WRITES = frozenset({"SetQueueAttributes", "TagQueue", "UntagQueue"})
 
 def get_id(logical_id: str, path: str = "VisibilityTimeout", stack: str = "Shop") -> str:
     """Return the id of a finding in a cdkd stack."""
-    return compute_finding_id(StackId(ACCOUNT, "us-east-1", stack), logical_id, path)
+    return compute_finding_id(StackId(ACCOUNT, "us-east-1", stack, SourceKind.CDKD), logical_id, path)
 
 
 class ApiCallRecorder:

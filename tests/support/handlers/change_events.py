@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from botocore.client import BaseClient
 
-from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.scan.cloudtrail.change_events.resource_index import build_resource_index
 from process_change_events.handler import handler
@@ -49,7 +49,7 @@ class ChangeEventHarness:
         """Watch the stacks and store their resource indexes."""
         self._environment.setenv("WATCHED_STACKS", json.dumps([f"/us-east-1/{name}" for name in stacks]))
         for name in stacks:
-            ref = StackRef(name, "us-east-1")
+            ref = StackRef(name, "us-east-1", SourceKind.CDKD)
             records = {
                 queue.title(): ResourceState(
                     logical_id=queue.title(),

@@ -13,7 +13,7 @@ import pytest
 from moto import mock_aws
 
 import scan_stack.pipeline
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from runtime import function as runtime
 from scan_stack.comparison import Comparison, build_report, get_owner
 from scan_stack.context import ScanContext
@@ -150,7 +150,7 @@ def stub_scan(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
                 runtime.redactor.add(secret)
             if error is not None:
                 raise error
-            ref = StackRef(context.event.stack, context.event.region)
+            ref = StackRef(context.event.stack, context.event.region, SourceKind.CDKD)
             report = make_report(*findings, ref=ref, redactor=runtime.redactor, warnings=warnings)
             return Comparison(document=build_report(context, report), owner=get_owner(context, None))
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.storage.keys import build_history_key
 from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
@@ -128,7 +128,7 @@ class CreationFleet(CloudTrailFleet):
         """That of the placeholder stack."""
         if body := self.account.objects.get(build_history_key(PLACEHOLDER)):
             return FindingHistory.parse(body)
-        return FindingHistory(stack=PLACEHOLDER.name, region=REGION)
+        return FindingHistory(stack=PLACEHOLDER.name, region=REGION, source=SourceKind.CDKD)
 
     @property
     def levels(self) -> dict[str, str]:

@@ -40,7 +40,7 @@ from tests.support.memory.memory_aws import (
     build_tags,
 )
 
-STACK = StackId(ACCOUNT, "us-east-1", "Shop")
+STACK = StackId(ACCOUNT, "us-east-1", "Shop", SourceKind.CDKD)
 STATE, LOCK = "cdkd/Shop/us-east-1/state.json", "cdkd/Shop/us-east-1/lock.json"
 IGNORE_FILE = "cdkd/_driftwarden/ignore.toml"
 HISTORY, LEASE = keys.build_history_key(STACK), keys.build_lease_key(STACK)

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.findings.model.facts import Problem
 from driftwarden.findings.model.finding import ConfirmedValue, FindingState, Revisions, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
@@ -22,8 +22,8 @@ from driftwarden.reports.document import Notice
 CRITICAL: Final = SeverityLevel.CRITICAL
 HIGH: Final = SeverityLevel.HIGH
 LOW: Final = SeverityLevel.LOW
-A: Final = StackId("111122223333", "us-east-1", "A")
-B: Final = StackId("111122223333", "us-east-1", "B")
+A: Final = StackId("111122223333", "us-east-1", "A", SourceKind.CDKD)
+B: Final = StackId("111122223333", "us-east-1", "B", SourceKind.CDKD)
 ID: Final = "id"
 """The default key of a finding or problem in `SentRecord`."""
 
@@ -115,6 +115,7 @@ def make_history(
     return FindingHistory(
         stack=A.name,
         region=A.region,
+        source=SourceKind.CDKD,
         account=A.account,
         findings=[fact for fact in facts if isinstance(fact, TrackedFinding)],
         problems=[fact for fact in facts if isinstance(fact, Problem)],

@@ -48,7 +48,12 @@ def load_environment(topic: str) -> ScannerEnvironment:
 def create_listed_context(document: ScanReport, topic: str, **settings: Any) -> ScanContext:
     """Return the context of a listed stack's scan. It uses the default clients and the bucket `reports`."""
     touched = [{"logicalId": name, "at": document.started_at} for name in document.scanned_resources or ()]
-    request = {"stack": document.stack, "region": document.region, "touched": touched}
+    request = {
+        "stack": document.stack,
+        "region": document.region,
+        "source": document.source,
+        "touched": touched,
+    }
     invocation = LambdaInvocation(
         request_id=document.scan_id, account=document.account, function="", remaining=timedelta(minutes=15)
     )

@@ -10,7 +10,7 @@ from operator import getitem
 from pathlib import Path as FilePath
 from typing import Any
 
-from driftwarden.core.model import ABSENT, Path, ResourceState, StackRef
+from driftwarden.core.model import ABSENT, Path, ResourceState, SourceKind, StackRef
 from driftwarden.resources.skipped import should_read
 from tests.support.scan.captures import WatchedResource
 
@@ -39,7 +39,7 @@ def watch(source: str, case: Mapping[str, Any], live: Any) -> WatchedResource:
         to_record(case, case.get("logicalId", "It")),
         live,
         siblings=[to_record(item, name) for name, item in (case.get("siblings") or {}).items()],
-        ref=StackRef(case.get("stack", ""), case.get("region", "")),
+        ref=StackRef(case.get("stack", ""), case.get("region", ""), SourceKind.CDKD),
         account=case.get("accountId"),
     )
 

@@ -7,12 +7,19 @@ from typing import Any
 
 from driftwarden.compare.severity.classify import StackClassifier
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, ResourceResult, StackReport, Suppression, SuppressionKind
-from driftwarden.core.model import Outcome, ResourceState, StackRef
+from driftwarden.core.findings import (
+    DriftPolicy,
+    Kind,
+    ResourceResult,
+    StackReport,
+    Suppression,
+    SuppressionKind,
+)
+from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef
 from driftwarden.secrets import Redactor, ResolvedBaseline
 from driftwarden.secrets.output.findings import build_finding
 
-REF = StackRef("Shop", "us-east-1")
+REF = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 _CLASSIFIER = StackClassifier({})
 
 
@@ -45,6 +52,7 @@ def make_report(
             severity = change.severity or _CLASSIFIER.classify(change, type_name, {})
             findings.append(build_finding(replace(change, severity=severity), baseline, record))
     resources = tuple(baseline.redactor.redact_resource(item.resource) for item in scanned)
+    fields.setdefault("policy", DriftPolicy(strict=False))
     return StackReport(ref=ref, findings=tuple(findings), resources=resources, **fields)
 
 

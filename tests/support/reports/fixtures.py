@@ -16,7 +16,7 @@ from moto import mock_aws
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.builder import build_failure_report, build_scan_report
@@ -96,7 +96,7 @@ def drifted(finding: Callable[..., ScannedResource]) -> ScannedResource:
 
 @pytest.fixture
 def timeline(document: Factory) -> ScanTimeline:
-    return ScanTimeline(document, FindingHistory(stack="Shop", region="us-east-1"))
+    return ScanTimeline(document, FindingHistory(stack="Shop", region="us-east-1", source=SourceKind.CDKD))
 
 
 @pytest.fixture
@@ -138,7 +138,7 @@ def deliver(destinations: SimpleNamespace) -> Callable[..., PublishResult]:
         if trail:
             events = trail.open()
         state = StackState(ref=REF, version=8, records={"Bucket": BUCKET}, origin=StateOrigin(etag="e"))
-        history = FindingHistory(stack=REF.name, region=REF.region)
+        history = FindingHistory(stack=REF.name, region=REF.region, source=SourceKind.CDKD)
         finder = AuthorFinder(
             state=state, events=events, history=history, redact=function.redactor.sanitize_text
         )

@@ -10,7 +10,7 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.finding_status import ChangeActor, FindingStatus
 from driftwarden.core.findings import Gap, GapCause
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Outcome
+from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
@@ -49,7 +49,7 @@ _WRITES = {
 def render_sample_pages() -> dict[str, str]:
     """Return the pages `status`, `report` and `digest`. Each links to a key as `#KEY`."""
     scan = _build_scan()
-    empty = FindingHistory(stack=scan.stack, region=scan.region, account=scan.account)
+    empty = FindingHistory(stack=scan.stack, region=scan.region, source=SourceKind.CDKD, account=scan.account)
     history = apply_scan(empty, ScanEvidence(scan))
     row = build_row(history)
     row.findings[:] = [replace(item, who=_WRITES.get(item.logical_id)) for item in row.findings]

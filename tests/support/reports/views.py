@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
-from driftwarden.core.model import Outcome, StackRef, StateOrigin
+from driftwarden.core.model import Outcome, SourceKind, StackRef, StateOrigin
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.secrets import Redactor
@@ -19,7 +19,7 @@ HOSTILE_TEXT = "=cmd|'/c calc'!A1</script><img src=x onerror=alert(1)>\u202e\x1b
 def make_view(*findings: ScannedResource, stack: str = "Shop", warnings: tuple[str, ...] = ()) -> ScanReport:
     report = make_report(
         *findings,
-        ref=StackRef(stack, "eu-west-1"),
+        ref=StackRef(stack, "eu-west-1", SourceKind.CDKD),
         origin=StateOrigin(bucket="state", key=f"cdkd/{stack}/eu-west-1/state.json", etag="e"),
         warnings=warnings,
     )

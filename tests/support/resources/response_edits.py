@@ -28,6 +28,7 @@ from driftwarden.core.model import (
     LiveResource,
     Path,
     ResourceState,
+    SourceKind,
     StackRef,
     StackState,
     StateOrigin,
@@ -269,7 +270,9 @@ class _Stack:
         records = {self.record.logical_id: self.record}
         origin = StateOrigin(etag="1", stack_arn="arn")
         scanner = ResourceScanner(
-            state=StackState(ref=StackRef("Shop", _REGION), version=8, records=records, origin=origin),
+            state=StackState(
+                ref=StackRef("Shop", _REGION, SourceKind.CDKD), version=8, records=records, origin=origin
+            ),
             access=_create_access(responses),
             resolver=OfflineResolver(),
             policy=DriftPolicy(strict=True, undeclared="drift"),

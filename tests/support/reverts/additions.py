@@ -55,7 +55,7 @@ _STUBBED_COLLECTIONS = {
 
 
 def deploy_parent(sandbox: Sandbox, case: Case) -> Steps:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     steps = case.steps(sandbox.client)
     resource_type, physical_id, properties = next(steps)
     sandbox.record("Parent", f"AWS::{resource_type}", physical_id, properties)

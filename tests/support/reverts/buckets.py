@@ -77,7 +77,7 @@ class BucketFixture:
 
 def create_bucket(sandbox: Sandbox) -> BucketFixture:
     """Create a bucket and two topics, and treat undeclared changes as drift."""
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     s3 = get_client("s3")
     s3.create_bucket(Bucket=BUCKET)
     for name in ("arrivals", "audit"):

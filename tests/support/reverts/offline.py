@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.core.findings import StackReport
+from driftwarden.core.findings import DriftPolicy, StackReport
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.core.property_paths import replace_value
 from driftwarden.gate.plan_limits import limit_plan
@@ -22,7 +22,7 @@ Case = tuple[str, str, Any, Any]
 def scan(record: ResourceState, live: Properties) -> StackScanDetails:
     scanner, settings = make_scanner(record, (), "drift"), ScanSettings(strict=True, undeclared="drift")
     result = rescan_offline(scanner, record, live, settings)
-    report = StackReport(ref=REF, findings=result.findings, resources=())
+    report = StackReport(ref=REF, findings=result.findings, resources=(), policy=DriftPolicy(strict=False))
     return StackScanDetails(scanner=scanner, settings=settings, results=(result,), report=report)
 
 

@@ -41,7 +41,7 @@ def plan_subject(
     )
     scanner = make_scanner(record, siblings, undeclared)
     rules = "".join(f'[[ignore]]\nlogical_id = "*"\npath = "{path}"\nreason = "known"\n' for path in ignored)
-    settings = ScanSettings(undeclared=undeclared, ignore=parse_rules(rules))
+    settings = ScanSettings(undeclared=undeclared, ignore=parse_rules(rules), strict=False)
     return plan_resource(rescan_offline(scanner, record, live, settings), scanner, settings)
 
 
@@ -79,7 +79,7 @@ def plan_subject_removal(
     with patch(
         "driftwarden.remediation.plan.checks.SafeguardFinder.find", return_value=None
     ):  # It reads from AWS.
-        return plan_removal(rescan_offline(scanner, record, live, ScanSettings()), scanner)
+        return plan_removal(rescan_offline(scanner, record, live, ScanSettings(strict=False)), scanner)
 
 
 def list_removals(resource_type: str, live: dict[str, Any], **state: Any) -> dict[str, PlannedRemoval]:

@@ -14,7 +14,7 @@ from moto import mock_aws
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import LiveResource, ResourceState, StackRef, StackState
+from driftwarden.core.model import LiveResource, ResourceState, SourceKind, StackRef, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.gate.scope import build_selector
 from driftwarden.remediation.accept import AcceptPlan, accept, plan_accept
@@ -42,7 +42,7 @@ from tests.support.scan.states import scan_states
 REGION = "us-east-1"
 ACCOUNT = "123456789012"
 BUCKET = f"cdkd-state-{ACCOUNT}"
-REF = StackRef("Shop", REGION)
+REF = StackRef("Shop", REGION, SourceKind.CDKD)
 KEY = f"cdkd/{REF.name}/{REF.region}/state.json"
 NO_DELAYS = RevertTimeouts(retry_delays=(0, 0), poll_delays=(0,) * 50, verify_delays=(0, 0))
 
@@ -59,7 +59,7 @@ class Sandbox:
         self.store = StateStore(self.clients)
         self.source: StackSource = self.store
         self.redactor = Redactor()
-        self.settings = ScanSettings()
+        self.settings = ScanSettings(strict=False)
         self.calls: list[tuple[str, dict[str, Any]]] = []
         self._rows: dict[str, dict[str, Any]] = {}
         get_client("s3").create_bucket(Bucket=BUCKET)

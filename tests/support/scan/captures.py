@@ -21,6 +21,7 @@ from driftwarden.core.model import (
     OtherStacks,
     Properties,
     ResourceState,
+    SourceKind,
     StackRef,
     StackState,
     StateOrigin,
@@ -121,7 +122,7 @@ class WatchedResource(ScannerMemory):
         self.suppressed: list[Difference] = []
         self.decisions: dict[str, str] = {}
         self._is_cdkd, self.siblings, self._account = source == "cdkd", siblings, account
-        self._ref = ref or StackRef("Shop", "us-east-1")
+        self._ref = ref or StackRef("Shop", "us-east-1", SourceKind.CDKD)
         self._deployments = self._acceptances = 0
         self.deploy(record.properties, live)
 

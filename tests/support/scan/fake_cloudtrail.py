@@ -10,7 +10,7 @@ from typing import Any, cast
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.findings.model.edits import Author
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
@@ -64,9 +64,13 @@ class FakeCloudTrail:
         origin = StateOrigin(bucket="b", key="k", etag="e", last_modified="2026-03-01T10:00:00+00:00")
         records = {resource.logical_id: resource}
         finder = AuthorFinder(
-            state=StackState(ref=StackRef("Shop", "us-east-1"), version=8, records=records, origin=origin),
+            state=StackState(
+                ref=StackRef("Shop", "us-east-1", SourceKind.CDKD), version=8, records=records, origin=origin
+            ),
             events=self.open(),
-            history=FindingHistory(stack="Shop", region="us-east-1", read_at={"": since} if since else {}),
+            history=FindingHistory(
+                stack="Shop", region="us-east-1", source=SourceKind.CDKD, read_at={"": since} if since else {}
+            ),
             redact=lambda text: text.replace(SECRET, "***"),
             now=NOW,
         )

@@ -20,6 +20,7 @@ from driftwarden.core.model import (
     Properties,
     ResourceState,
     SeverityLevel,
+    SourceKind,
     StackRef,
     StackState,
     StateOrigin,
@@ -59,7 +60,7 @@ HASHER = create_hasher(lambda: b"key")
 NO_KEY = create_hasher(lambda: None)
 BY_RULE = Suppression(kind=SuppressionKind.RULE, by="rule 1")
 BY_OTHER_STACK = Suppression(kind=SuppressionKind.OTHER_STACK, by="stack Team")
-SHOP = StackRef("Shop", "us-east-1")
+SHOP = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 _ACCOUNT = "111122223333"
 
 

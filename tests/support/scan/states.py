@@ -19,5 +19,5 @@ def scan_states(
     redactor: Redactor | None = None,
 ) -> list[StackReport]:
     """Return the report of each state. As in `drift`, a resource is compared even if it is read in part."""
-    settings = replace(settings or ScanSettings(), allows_partial_reads=True)
+    settings = replace(settings or ScanSettings(strict=False), allows_partial_reads=True)
     return [scan.report for scan in scan_stacks(states, None, clients, settings=settings, redactor=redactor)]

@@ -9,7 +9,7 @@ from typing import Any
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.resources.registry import find_parent_type, select_reader
@@ -59,7 +59,9 @@ class StubbedResource(ScannerMemory):
         """Return the severity of each unsuppressed finding, by path."""
         records = {record.logical_id: record for record in (*self.siblings, self.record)}
         origin = StateOrigin(etag="1", stack_arn=self._stack_arn)
-        state = StackState(ref=StackRef("Shop", REGION), version=8, records=records, origin=origin)
+        state = StackState(
+            ref=StackRef("Shop", REGION, SourceKind.CDKD), version=8, records=records, origin=origin
+        )
         settings = ScanSettings(
             undeclared="drift", strict=True, allows_partial_reads=True, omits_costly_reads=omits_costly_reads
         )

@@ -7,7 +7,14 @@ from collections.abc import Iterable, Mapping
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import NotComparedCause, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import (
+    NotComparedCause,
+    ResourceState,
+    SourceKind,
+    StackRef,
+    StackState,
+    StateOrigin,
+)
 from driftwarden.secrets import OfflineResolver, Redactor, ResolvedBaseline, build_finding
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
 from driftwarden.secrets.resolve.required_reads import get_record_tokens
@@ -45,7 +52,7 @@ def build_state(
     *records: ResourceState, region: str = "eu-west-1", foreign: frozenset[str] = frozenset()
 ) -> StackState:
     return StackState(
-        ref=StackRef("Shop", region),
+        ref=StackRef("Shop", region, SourceKind.CDKD),
         version=11,
         records={f"R{number}": record for number, record in enumerate(records)},
         origin=StateOrigin(bucket="state", key="cdkd/Shop/eu-west-1/state.json", etag="e"),

@@ -13,7 +13,7 @@ from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.cli.output.streams import escape_unencodable_output
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.lines import StyledLine
-from driftwarden.core.model import Outcome, StackRef
+from driftwarden.core.model import Outcome, SourceKind, StackRef
 from driftwarden.secrets import Redactor
 from tests.support.reports.builders import make_report, make_resource
 
@@ -53,7 +53,7 @@ class TestLineWrapping:
                 Difference(path=("Description",), expected="old " * 20, live="new " * 20),
             ),
         ),
-        ref=StackRef("Shop", "eu-west-1"),
+        ref=StackRef("Shop", "eu-west-1", SourceKind.CDKD),
     )
 
     @pytest.mark.parametrize("columns", [60, 80, 120])

@@ -17,7 +17,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor.run import run_checks
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import NotComparedCause, Outcome, StackRef
+from driftwarden.core.model import NotComparedCause, Outcome, SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from driftwarden.notifications.digest.state import DigestState
@@ -33,7 +33,7 @@ from tests.support.reports.builders import ScannedResource, make_report, make_re
 
 pytestmark = pytest.mark.slow
 
-SHOP = StackRef("Shop", REGION)
+SHOP = StackRef("Shop", REGION, SourceKind.CDKD)
 SCANNER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:scanner"
 DIGEST = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:digest"
 PAGES = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:pages"
@@ -64,6 +64,7 @@ def deploy() -> None:
         interval_minutes=60,
         account=ACCOUNT,
         region=REGION,
+        source=SourceKind.CDKD,
         state_bucket=BUCKET,
         state_prefix="cdkd",
     )
@@ -120,7 +121,7 @@ def test_prints_one_line_per_check_and_passes_with_warnings(run: CliRunner) -> N
 
 def test_healthy_stacks_share_one_line(run: CliRunner) -> None:
     deploy()
-    store_scan(ref=StackRef("Shop~Child", REGION))
+    store_scan(ref=StackRef("Shop~Child", REGION, SourceKind.CDKD))
     out = run("doctor").out
     assert [line for line in out.splitlines() if "scan" in line] == [
         "OK    last scans of listed stacks: Recent and complete for 2 stacks."
@@ -292,7 +293,10 @@ def test_scan_suggests_a_similar_name(run: CliRunner) -> None:
 def test_checks_nested_stacks(run: CliRunner) -> None:
     deploy()
     for name in ("Shop~Child", "Unwatched"):
-        store_scan(ref=StackRef(name, REGION), error=StateNotFound("There is no state. Check the name."))
+        store_scan(
+            ref=StackRef(name, REGION, SourceKind.CDKD),
+            error=StateNotFound("There is no state. Check the name."),
+        )
     assert list(get_fixes(run)) == [f"last scan of Shop~Child ({REGION})"]
 
 
@@ -350,7 +354,14 @@ def test_excluded_stack_is_no_warning(run: CliRunner) -> None:
         name="all", arn="machine", manual_arn="machine", scanner_arn="scanner", interval_minutes=60
     )
     create_stack("Driftwarden-fleets", FleetScanTarget1=target.model_dump_json())
-    member = FleetMember(account=ACCOUNT, region=REGION, stack="Preview", role_arn="", state_prefix="cdkd")
+    member = FleetMember(
+        account=ACCOUNT,
+        region=REGION,
+        source=SourceKind.CDKD,
+        stack="Preview",
+        role_arn="",
+        state_prefix="cdkd",
+    )
     inventory = StackInventory(fleet="all", members=[], excluded=[member])
     ReportBucket(Clients(), "reports").put("fleets/all/inventory.json", inventory.to_json_bytes())
     assert "OK    stacks not watched" in run("doctor").out
@@ -363,7 +374,9 @@ def test_fleet_stack_is_expected_daily_and_unreadable_history_is_named(run: CliR
         name="all", arn="machine", manual_arn="machine", scanner_arn="scanner", interval_minutes=60
     )
     create_stack("Driftwarden-fleets", FleetScanTarget1=target.model_dump_json())
-    member = FleetMember(account=ACCOUNT, region=REGION, stack="Cart", role_arn="", state_prefix="cdkd")
+    member = FleetMember(
+        account=ACCOUNT, region=REGION, source=SourceKind.CDKD, stack="Cart", role_arn="", state_prefix="cdkd"
+    )
     marks = RegionMarks(account=ACCOUNT, region=REGION, read_until="2026-03-01T00:00:00Z", problem=problem)
     inventory = StackInventory(fleet="all", members=[member], marks=[marks])
     ReportBucket(Clients(), "reports").put("fleets/all/inventory.json", inventory.to_json_bytes())

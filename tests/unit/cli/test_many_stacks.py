@@ -13,7 +13,7 @@ import pytest
 from driftwarden.cli.commands.drift import batches, scan_many
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.scan.resource.jobs import ProgressCallback
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import BatchScan, PreviewCallback
@@ -62,8 +62,10 @@ class FakeScan:
 
 def _build_source(bucket: FakeStateStore, names: Sequence[str]) -> batches.SourceStacks:
     session = SimpleNamespace(store=bucket, clients=None, redactor=None, limits=None)
-    refs = [StackRef(name, "eu-west-1") for name in names]
-    return batches.SourceStacks(session=cast(CommandSession, session), refs=refs, settings=ScanSettings())
+    refs = [StackRef(name, "eu-west-1", SourceKind.CDKD) for name in names]
+    return batches.SourceStacks(
+        session=cast(CommandSession, session), refs=refs, settings=ScanSettings(strict=False)
+    )
 
 
 @pytest.fixture(autouse=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.discovery.sources import StateSource
 from tests.support.cli.stacks import REGION, CliRunner, build_queue_state, create_queue, put_state
 
@@ -37,9 +37,14 @@ def test_permissions_and_reverts_cover_nested_stacks(run: CliRunner, family: Non
 
 
 def test_fleet_patterns_and_owners_apply_to_descendants() -> None:
-    source = StateSource(state_prefix="cdkd", include=(("Shop", "*"),), owners=(("Shop", "retail"),))
+    source = StateSource(
+        state_prefix="cdkd", include=(("Shop", "*"),), owners=(("Shop", "retail"),), kind=SourceKind.CDKD
+    )
     names = [*FAMILY, "Shop~Web", "Shopping"]
-    assert [name for name in names if source.includes(StackRef(name, REGION))] == [*FAMILY, "Shop~Web"]
+    assert [name for name in names if source.includes(StackRef(name, REGION, SourceKind.CDKD))] == [
+        *FAMILY,
+        "Shop~Web",
+    ]
     assert source.get_owner("Shop~Web") == "retail"
 
 

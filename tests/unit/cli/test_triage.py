@@ -13,7 +13,7 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.findings.model.edits import Author, AuthorState
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
@@ -68,10 +68,11 @@ def build_tracked_finding(
 
 def save_stack_history(stack: str, *findings: TrackedFinding) -> None:
     day = datetime.now(UTC).date().isoformat()
-    stack_id = StackId("123456789012", "us-east-1", stack)
+    stack_id = StackId("123456789012", "us-east-1", stack, SourceKind.CDKD)
     history = FindingHistory(
         stack=stack,
         region="us-east-1",
+        source=SourceKind.CDKD,
         account="123456789012",
         updated_at="2026-03-03T08:00:00Z",
         scanned_at=f"{day}T00:00:00Z",

@@ -18,7 +18,14 @@ from driftwarden.reports.storage.keys import build_stack_path
 from tests.support.notifications.builders import CRITICAL, EARLIER, NOTICE, A, make_finding, make_history
 from tests.support.tables import table
 
-MEMBER = FleetMember(account=A.account, region=A.region, stack=A.name, role_arn="role", state_prefix="cdkd")
+MEMBER = FleetMember(
+    account=A.account,
+    region=A.region,
+    source=SourceKind.CDKD,
+    stack=A.name,
+    role_arn="role",
+    state_prefix="cdkd",
+)
 SCANNED = {"updated_at": EARLIER, "scanned_at": EARLIER, "source": SourceKind.CLOUDFORMATION}
 USED_RULE = SCANNED | {"used_rules": ["removed"]}
 PAGED = SCANNED | {"findings": [make_finding(CRITICAL)]}

@@ -5,11 +5,19 @@ from __future__ import annotations
 from unittest.mock import Mock
 
 from coordinate_fleet.sender import StackUpdateLoader
+from driftwarden.core.model import SourceKind
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from tests.support.notifications.builders import EARLIER, NOW, A, make_history
 from tests.support.tables import table
 
-MEMBER = FleetMember(account=A.account, region=A.region, stack=A.name, role_arn="role", state_prefix="cdkd")
+MEMBER = FleetMember(
+    account=A.account,
+    region=A.region,
+    source=SourceKind.CDKD,
+    stack=A.name,
+    role_arn="role",
+    state_prefix="cdkd",
+)
 
 
 @table(

@@ -6,7 +6,7 @@ import pytest
 
 from driftwarden.core.construct_paths import find_logical_id, is_construct_path, matches_stack
 from driftwarden.core.errors import UsageError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 
 PATHS = {
     "Jobs1A2B3C4D": "Prod/Shop/Jobs/Resource",
@@ -42,7 +42,10 @@ def test_ambiguous_name_lists_the_resources() -> None:
     ],
 )
 def test_filter_matches_ancestors_and_whole_path_segments(name: str, expected: bool) -> None:
-    assert matches_stack(name, StackRef("shop-prod~Data", "us-east-1"), PATHS.values()) is expected
+    assert (
+        matches_stack(name, StackRef("shop-prod~Data", "us-east-1", SourceKind.CDKD), PATHS.values())
+        is expected
+    )
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ import pytest
 
 from driftwarden.core.exit_codes import compute_exit_code
 from driftwarden.core.findings import (
+    DriftPolicy,
     Finding,
     Kind,
     RedactedResource,
@@ -16,7 +17,7 @@ from driftwarden.core.findings import (
     Suppression,
     SuppressionKind,
 )
-from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel, StackRef
+from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel, SourceKind, StackRef
 
 FINDING = Finding(
     logical_id="A", resource_type="T", severity=Severity(level=SeverityLevel.LOW, reason="", rule="")
@@ -27,13 +28,14 @@ def _status(*verdicts: tuple[Outcome, NotComparedCause | None]) -> int:
     """Compute the exit code for one stack per (outcome, cause)."""
     return compute_exit_code(
         StackReport(
-            ref=StackRef("Shop", "us-east-1"),
+            ref=StackRef("Shop", "us-east-1", SourceKind.CDKD),
             findings=(FINDING,) if outcome in (Outcome.DRIFTED, Outcome.DELETED) else (),
             resources=(
                 RedactedResource(
                     ResourceResult(logical_id="A", resource_type="T", outcome=outcome, cause=cause)
                 ),
             ),
+            policy=DriftPolicy(strict=False),
         )
         for outcome, cause in verdicts
     )
@@ -57,7 +59,16 @@ def test_severity_fails_every_kind_unless_suppressed(
         (replace(finding, suppression=Suppression(kind=SuppressionKind.RULE)), 0),
     ):
         assert (
-            compute_exit_code([StackReport(ref=StackRef("Shop", "us-east-1"), findings=(item,))], fail_on)
+            compute_exit_code(
+                [
+                    StackReport(
+                        ref=StackRef("Shop", "us-east-1", SourceKind.CDKD),
+                        findings=(item,),
+                        policy=DriftPolicy(strict=False),
+                    )
+                ],
+                fail_on,
+            )
             == status
         )
 

@@ -20,6 +20,7 @@ from driftwarden.core.model import (
     LiveResource,
     ReadFailure,
     ResourceState,
+    SourceKind,
     StackRef,
     StateOrigin,
     UnsupportedResource,
@@ -34,7 +35,7 @@ from driftwarden.state.lock import LockBody, read_lock
 from driftwarden.state.schema import decode_document, read_document
 from tests.support.state.fake_bucket import FakeStateBucket
 
-REF = StackRef("Shop", "eu-west-1")
+REF = StackRef("Shop", "eu-west-1", SourceKind.CDKD)
 ORIGIN = StateOrigin(bucket="state", key="k", etag='"e"')
 
 json_values = st.recursive(

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.findings.model.facts import build_delivery_problem
 from driftwarden.findings.model.finding import (
     COVERAGE_GAP_ID,
@@ -69,7 +69,7 @@ CASES: dict[str, tuple[dict[str, Any], bool]] = {
 
 def build_history(stack: str = "Shop", **fields: Any) -> FindingHistory:
     defaults = {"stack": stack, "region": "us-east-1", "revision": "r", "scanned_at": SCANNED, "services": {}}
-    return FindingHistory.model_construct(**(defaults | fields))
+    return FindingHistory.model_construct(**({"source": SourceKind.CDKD} | defaults | fields))
 
 
 @pytest.mark.parametrize("case", CASES)

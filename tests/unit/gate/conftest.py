@@ -33,6 +33,7 @@ def content() -> Callable[..., PlanContent]:
                 "account": "111122223333",
                 "stack": "Shop",
                 "region": "eu-central-1",
+                "source": "cdkd",
                 "state": {"bucket": "state", "key": "k", "etag": '"e"', "versionId": None},
                 "resources": [make_resource("Orders"), make_resource("Returns")],
                 "refused": [make_refusal("Events")],
@@ -57,6 +58,7 @@ def approval(plan: PlanDocument) -> Callable[..., ApprovalRequest]:
             "number": 1,
             "stack": "Shop",
             "region": "eu-central-1",
+            "source": "cdkd",
             "task_token": "the-task-token",
             "execution": EXECUTION,
             "requested_by": "arn:aws:iam::111122223333:user/ann",
@@ -137,5 +139,5 @@ def links() -> NotificationLinks:
 
 
 def _get_run_fields(decision: Decision) -> dict[str, Any]:
-    names = ("schemaVersion", "planId", "number", "stack", "region")
+    names = ("schemaVersion", "planId", "number", "stack", "region", "source")
     return {name: value for name, value in decision.to_dict().items() if name in names}

@@ -10,6 +10,7 @@ from typing import Any
 import jsonschema
 import pytest
 
+from driftwarden.core.model import SourceKind
 from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
@@ -45,6 +46,7 @@ def test_documents_validate_and_round_trip(
         ending=RunStatus.PARTIALLY_REVERTED,
         stack="Shop",
         region="eu-central-1",
+        source=SourceKind.CDKD,
         plan_id=plan.plan_id,
         number=1,
         execution="arn",

@@ -54,7 +54,7 @@ class FakeReverter:
 
     remaining: tuple[Finding, ...]
     written: list[str] = field(default_factory=list)
-    settings: ScanSettings = field(default_factory=ScanSettings)
+    settings: ScanSettings = field(default_factory=lambda: ScanSettings(strict=False))
     put_backs: object = None
     plan_id: str = ""
 
@@ -69,7 +69,7 @@ class FakeReverter:
 
 def scan_queue(name: str, live: Properties) -> ResourceScanResult:
     record = make_record("SQS::Queue", DECLARED, logical_id=name)
-    return rescan_offline(make_scanner(record, (), "drift"), record, live, ScanSettings())
+    return rescan_offline(make_scanner(record, (), "drift"), record, live, ScanSettings(strict=False))
 
 
 @dataclass
@@ -122,7 +122,7 @@ class Case:
         scanner = make_scanner(orders.record, [other.record], "drift")
         stack = Mock(redactor=Redactor())
         stack.scan_for_revert.return_value = StackScanDetails(
-            scanner=scanner, results=(other, orders), report=Mock()
+            scanner=scanner, results=(other, orders), report=Mock(), settings=ScanSettings(strict=False)
         )
         stack.create_plan.return_value = make_plan(*self.current, **self.current_fields)
         stack.create_reverter.return_value = reverter

@@ -30,6 +30,7 @@ def outcome(plan: PlanDocument, decision: Decision, verification: Make) -> Calla
             "schema_version": 1,
             "stack": "Shop",
             "region": "eu-central-1",
+            "source": "cdkd",
             "plan_id": plan.plan_id,
             "number": 1,
             "execution": EXECUTION,

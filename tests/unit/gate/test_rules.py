@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from driftwarden.core.answer import Answer
 from driftwarden.core.errors import ApprovalExpired, PlanMismatch, UsageError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
@@ -47,7 +47,7 @@ from tests.support.gate.plans import NOW, make_refusal, make_resource
 from tests.support.tables import table
 
 Make = Callable[..., Any]
-REF = StackRef("Shop", "eu-central-1")
+REF = StackRef("Shop", "eu-central-1", SourceKind.CDKD)
 
 
 class TestPlanId:
@@ -88,6 +88,7 @@ class TestPlanId:
                 "account": "1",
                 "stack": "Shop",
                 "region": "eu-central-1",
+                "source": "cdkd",
                 "state": {"bucket": "b", "key": "k", "etag": "e", "versionId": None},
                 "resources": [make_resource("Orders", changes=changes)],
                 "refused": [],

@@ -119,9 +119,11 @@ def scan_queues() -> StackScanDetails:
     ]
     scanner = make_scanner(records[0], records, "drift")
     results = tuple(
-        rescan_offline(scanner, record, {"DelaySeconds": 9}, ScanSettings()) for record in records
+        rescan_offline(scanner, record, {"DelaySeconds": 9}, ScanSettings(strict=False)) for record in records
     )
-    return StackScanDetails(scanner=scanner, results=results, report=Mock())
+    return StackScanDetails(
+        scanner=scanner, results=results, report=Mock(), settings=ScanSettings(strict=False)
+    )
 
 
 @table(

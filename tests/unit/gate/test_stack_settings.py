@@ -17,7 +17,7 @@ from tests.support.tables import table
 
 MODULE = "driftwarden.gate.stack_settings"
 STACK = RevertibleStack(
-    ref=StackRef("Shop", "eu-central-1"),
+    ref=StackRef("Shop", "eu-central-1", SourceKind.CDKD),
     state_bucket="state",
     state_prefix="cdkd",
     control_bucket="control",

@@ -12,7 +12,7 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.findings import DriftPolicy, Kind
-from driftwarden.core.model import NotComparedCause, Outcome, SecretText, StackRef
+from driftwarden.core.model import NotComparedCause, Outcome, SecretText, SourceKind, StackRef
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, Headline, format_subject
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.reports.document import ScannerInfo, ScanReport
@@ -177,7 +177,7 @@ def test_includes_storage_error(document: Factory, drifted: ScannedResource) -> 
 def test_the_subject_is_printable_ascii_of_at_most_100_characters(
     document: Factory, drifted: ScannedResource, name: str
 ) -> None:
-    subject = _require_alert(document(drifted, ref=StackRef(name, "ap-southeast-2"))).subject
+    subject = _require_alert(document(drifted, ref=StackRef(name, "ap-southeast-2", SourceKind.CDKD))).subject
     assert len(subject) <= MAX_SUBJECT_LENGTH
     assert subject.isascii()
     assert subject.isprintable()
@@ -212,7 +212,7 @@ def test_a_long_subject_loses_its_counts_before_its_news() -> None:
 
 def test_a_stack_name_cannot_forge_a_line_or_a_command(document: Factory, drifted: ScannedResource) -> None:
     notification = _require_alert(
-        document(drifted, ref=StackRef("Shop\nFORGED\r\u2028; rm -rf ~", "us-east-1"))
+        document(drifted, ref=StackRef("Shop\nFORGED\r\u2028; rm -rf ~", "us-east-1", SourceKind.CDKD))
     )
     assert "FORGED" not in notification.text.splitlines()
     commands = [line for line in notification.text.splitlines() if ": driftwarden " in line]
@@ -269,7 +269,7 @@ def test_thousands_of_hostile_names_in_every_list_fit(document: Factory, finding
             (Outcome.NOT_COMPARED, {"cause": NotComparedCause.READ_FAILED, "reason": '"\\' * 2_000}),
         )
     ]
-    notification = _require_alert(document(*many, ref=StackRef("é" * 5_000, "é" * 5_000)))
+    notification = _require_alert(document(*many, ref=StackRef("é" * 5_000, "é" * 5_000, SourceKind.CDKD)))
     assert _measure_size(notification) < SNS_LIMIT
     assert "more in the report" in notification.text
 
@@ -279,7 +279,9 @@ def test_many_children_are_summarized_and_a_new_one_is_named(
 ) -> None:
     children = tuple(Difference(path=("Records", f"r{n}"), live=n, kind=Kind.ADDITION) for n in range(101))
     for known in (children[:-1], children):
-        report = document(finding(Outcome.DRIFTED, changes=known), policy=DriftPolicy(undeclared="drift"))
+        report = document(
+            finding(Outcome.DRIFTED, changes=known), policy=DriftPolicy(undeclared="drift", strict=False)
+        )
         changes = timeline.apply(report)
     payload = json.loads(changes.document.to_json())
     assert (payload["updates"], payload["findings"][0]["path"]) == ({"new": 1}, "Records.r100")
@@ -366,7 +368,7 @@ class TestSeverity:
             ),
             finding(Outcome.DELETED, "B", resource_type="AWS::CloudTrail::Trail"),
             finding(Outcome.NOT_COMPARED, "C", resource_type="AWS::RDS::DBInstance"),
-            ref=StackRef("Shop", "us-east-1"),
+            ref=StackRef("Shop", "us-east-1", SourceKind.CDKD),
         )
         return _require_alert(report)
 

@@ -14,7 +14,7 @@ from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import Severity, SeverityLevel, StackId, StackRef, StateOrigin
+from driftwarden.core.model import Severity, SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState
 from driftwarden.findings.model.facts import FactRecord, Problem
@@ -39,7 +39,7 @@ R = TypeVar("R", bound=FactRecord)
 
 MINUTE: Final = timedelta(minutes=1)
 WEEK: Final = timedelta(days=7)
-STACKS: Final = {name: StackId("111122223333", "us-east-1", name) for name in "AB"}
+STACKS: Final = {name: StackId("111122223333", "us-east-1", name, SourceKind.CDKD) for name in "AB"}
 
 
 def change_difference(resource: ScannedResource, **fields: Any) -> ScannedResource:
@@ -264,7 +264,7 @@ def format_decision(decision: DeliveryPlan) -> Iterator[str]:
 
 
 def build_report(name: str, step: Step, finished: datetime) -> ScanReport:
-    ref, result = StackRef(name, "us-east-1"), step.scans[name]
+    ref, result = StackRef(name, "us-east-1", SourceKind.CDKD), step.scans[name]
     options: dict[str, Any] = {"scan": make_scan_metadata(), "finished": finished, "redactor": Redactor()}
     if isinstance(result, Exception):
         report = build_failure_report(ref, result, **options)
@@ -290,7 +290,7 @@ def record_decision(record: R, stack: StackId | None, decision: DeliveryPlan) ->
 def test_decision(steps: list[Step]) -> None:
     state, time = AlertState(), START
     histories = {
-        name: FindingHistory(stack=name, region=stack.region, account=stack.account)
+        name: FindingHistory(stack=name, region=stack.region, source=SourceKind.CDKD, account=stack.account)
         for name, stack in STACKS.items()
     }
     for number, step in enumerate(steps):

@@ -11,7 +11,7 @@ from driftwarden.compare.severity.concerns import can_undo_do_harm
 from driftwarden.core.difference import Difference
 from driftwarden.core.finding_status import ChangeActor, MissingAuthor
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel, StackRef
+from driftwarden.core.model import ABSENT, Severity, SeverityLevel, SourceKind, StackRef
 from driftwarden.reports.description import (
     Entry,
     FindingDetails,
@@ -132,5 +132,5 @@ def test_only_the_undo_of_possible_containment_can_do_harm(
     ("name", "has_data"), [("SNS::Subscription", False), ("SQS::Queue", True), ("DynamoDB::Table", True)]
 )
 def test_only_a_resource_with_data_loses_it(name: str, has_data: bool) -> None:
-    advice = format_deletion_advice(StackRef("Shop", "eu-west-1"), f"AWS::{name}")
+    advice = format_deletion_advice(StackRef("Shop", "eu-west-1", SourceKind.CDKD), f"AWS::{name}")
     assert ("Its data does not come back" in advice) is has_data

@@ -14,7 +14,7 @@ from driftwarden import __version__
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateError, StateNotFound
 from driftwarden.core.findings import Gap, GapCause
-from driftwarden.core.model import NotComparedCause, Outcome, StackRef, StateOrigin
+from driftwarden.core.model import NotComparedCause, Outcome, SourceKind, StackRef, StateOrigin
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.by_value.redact import Redactor
 from scripts.generate.json_schemas import render_schema
@@ -173,6 +173,6 @@ def test_any_value_can_be_serialized(finding: Factory, document: Factory, value:
 
 
 def test_a_hostile_stack_name_is_written_as_escapes(document: Factory) -> None:
-    text = document(ref=StackRef("Shop\u202e\n\x1b[31m\ud800", "us-east-1")).to_json_bytes()
+    text = document(ref=StackRef("Shop\u202e\n\x1b[31m\ud800", "us-east-1", SourceKind.CDKD)).to_json_bytes()
     assert "\u202e".encode() not in text
     assert b"\x1b" not in text

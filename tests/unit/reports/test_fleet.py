@@ -12,7 +12,7 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateUnreadable
-from driftwarden.core.model import Outcome, SeverityLevel, StackId, StackRef
+from driftwarden.core.model import Outcome, SeverityLevel, SourceKind, StackId, StackRef
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
@@ -55,12 +55,20 @@ HOSTILE_TEXT = "x\x1b[31m</script><img src=x onerror=alert(1)>"
 def _make_row(stack: str, level: SeverityLevel | None = None, **more: object) -> StackRow:
     levels = {level: 1} if level else {}
     return StackRow.model_validate(
-        {"account": "1", "region": "r", "stack": stack, "level": level, "levels": levels, **more}
+        {
+            "account": "1",
+            "region": "r",
+            "stack": stack,
+            "source": "cdkd",
+            "level": level,
+            "levels": levels,
+            **more,
+        }
     )
 
 
 def _build_row_of_scan(scan: ScanReport, owner: str = "") -> StackRow:
-    empty = FindingHistory(stack=scan.stack, region=scan.region, owner=owner)
+    empty = FindingHistory(stack=scan.stack, region=scan.region, source=SourceKind.CDKD, owner=owner)
     return build_row(apply_scan(empty, ScanEvidence(scan)))
 
 
@@ -69,14 +77,16 @@ def report(document: Factory, failure_report: Factory) -> FleetReport:
     """Build a report with drifted, clean, failed and unscanned stacks, plus discovery gaps."""
     last = document(make_drifted(), make_critical(), make_clean(), finished=START + HOUR)
     failed = failure_report(
-        StateUnreadable(f"{HOSTILE_TEXT} is no state"), ref=StackRef("Broken", "us-east-1")
+        StateUnreadable(f"{HOSTILE_TEXT} is no state"), ref=StackRef("Broken", "us-east-1", SourceKind.CDKD)
     )
     return build_fleet_report(
         [
             _build_row_of_scan(failed, HOSTILE_TEXT),
             _make_row("Fine", resources=3, checked=3, scannedAt="2026-03-01T00:00:00Z"),
             _build_row_of_scan(last, "team-shop"),
-            build_unscanned_row(StackId("2", "eu-west-1", "Lost"), "the role cannot be assumed"),
+            build_unscanned_row(
+                StackId("2", "eu-west-1", "Lost", SourceKind.CDKD), "the role cannot be assumed"
+            ),
         ],
         now=NOW,
         unreadable=[UnreadableSource(source="fleet shops", reason=HOSTILE_TEXT)],
@@ -182,7 +192,9 @@ class TestHtmlPage:
 
     def test_counts_findings_and_groups_only_identical_ones(self, document: Factory) -> None:
         rows = [
-            _build_row_of_scan(document(make_critical(), make_drifted(aws=value), ref=StackRef(name, "r")))
+            _build_row_of_scan(
+                document(make_critical(), make_drifted(aws=value), ref=StackRef(name, "r", SourceKind.CDKD))
+            )
             for name, value in (("A", 60), ("B", 60), ("C", "x" * 50), ("D", "y" * 50))
         ]
         text = render_fleet_page(build_fleet_report(rows, now=NOW), "#{}".format).decode()

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, GapCause
 from driftwarden.core.formatting.safe_json import MAX_DEPTH, dumps
-from driftwarden.core.model import UNKNOWN, NotComparedCause, Outcome, SecretText, StackRef
+from driftwarden.core.model import UNKNOWN, NotComparedCause, Outcome, SecretText, SourceKind, StackRef
 from driftwarden.reports.formats.cdkd import build_stack_object
 from tests.support.reports.builders import ScannedResource, as_ignored, as_undeclared, make_report
 
@@ -25,7 +25,9 @@ Factory = Callable[..., ScannedResource]
 
 
 def _serialize(*findings: ScannedResource, warnings: tuple[str, ...] = ()) -> dict[str, Any]:
-    stack = build_stack_object(make_report(*findings, ref=StackRef("Shop", "us-east-1"), warnings=warnings))
+    stack = build_stack_object(
+        make_report(*findings, ref=StackRef("Shop", "us-east-1", SourceKind.CDKD), warnings=warnings)
+    )
     return {name: group for name, group in stack.items() if name != "severities"}
 
 

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import ConfigurationError, PublishError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.findings.storage import store as history_store
 from driftwarden.findings.storage.scan_lease import LeaseAcquired, acquire_lease, release_lease
 from driftwarden.notifications.alert.message import Alert
@@ -57,7 +57,7 @@ def test_report_key_layout(destinations: SimpleNamespace, document: Factory) -> 
 def test_stack_name_cannot_escape_prefix(
     destinations: SimpleNamespace, document: Factory, name: str, segment: str
 ) -> None:
-    scan_report = document(ref=StackRef(name, "us-east-1"))
+    scan_report = document(ref=StackRef(name, "us-east-1", SourceKind.CDKD))
     destinations.bucket.store(scan_report)
     destinations.bucket.store_latest(scan_report)
     assert _list_keys(destinations) == [

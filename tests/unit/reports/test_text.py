@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Gap, GapCause, ResourceResult, StackReport
-from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, StackRef
+from driftwarden.core.findings import DriftPolicy, Gap, GapCause, ResourceResult, StackReport
+from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, SourceKind, StackRef
 from driftwarden.reports.text import format_report
 from tests.support.reports.builders import (
     ScannedResource,
@@ -24,7 +24,7 @@ def _make_finding(outcome: Outcome, logical_id: str = "Queue", **more: Any) -> S
 
 
 def _render(*findings: ScannedResource, warnings: tuple[str, ...] = ()) -> list[str]:
-    report = make_report(*findings, ref=StackRef("Shop", "eu-west-1"), warnings=warnings)
+    report = make_report(*findings, ref=StackRef("Shop", "eu-west-1", SourceKind.CDKD), warnings=warnings)
     return [line.text for line in format_report(report)]
 
 
@@ -91,7 +91,7 @@ def test_check_mark_requires_complete_comparison(findings: tuple[ScannedResource
 
 
 def test_unknown_region_is_labelled() -> None:
-    (summary,) = format_report(make_report(ref=StackRef("Shop", "")))
+    (summary,) = format_report(make_report(ref=StackRef("Shop", "", SourceKind.CDKD)))
     assert summary.text.startswith("⚠ Shop (region unknown):")
 
 
@@ -221,7 +221,12 @@ def test_unresolved_reference_is_named_once_for_each_resource() -> None:
     reason = "{{resolve:ssm-secure:/a}} is never resolved. A revert keeps the live value"
     gaps = tuple(Gap(path=(name,), reason=reason) for name in ("A", "B"))
     resource: Any = ResourceResult(logical_id="Fn", resource_type="T", outcome=Outcome.CLEAN, gaps=gaps)
-    report = StackReport(ref=StackRef("Shop", "eu-west-1"), resources=(resource,), findings=())
+    report = StackReport(
+        ref=StackRef("Shop", "eu-west-1", SourceKind.CDKD),
+        resources=(resource,),
+        findings=(),
+        policy=DriftPolicy(strict=False),
+    )
     assert sum(reason in line.text for line in format_report(report)) == 1
 
 

@@ -16,7 +16,14 @@ from tests.support.tables import table
 SKIPPED = Mock(status=RevertStatus.CHANGED, is_partial=False, logical_id="Queue")
 PARTLY_WRITTEN = Mock(status=RevertStatus.CHANGED, is_partial=True, logical_id="Queue")
 REVERTED = Mock(status=RevertStatus.REVERTED, is_partial=False, logical_id="Queue")
-RUN = {"stack": "Shop", "region": "us-east-1", "reason": "undo", "planId": "plan", "number": 1}
+RUN = {
+    "stack": "Shop",
+    "region": "us-east-1",
+    "source": "cdkd",
+    "reason": "undo",
+    "planId": "plan",
+    "number": 1,
+}
 
 
 @table(

@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.errors import DriftwardenError, PublishError, StateError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from scan_stack import handler
 from scan_stack.nested import is_declared_by_parent, scan_with_nested
 from scan_stack.partial import MAX_POSTPONEMENTS
@@ -46,12 +46,12 @@ def test_heartbeat_follows_only_a_scan_without_problems(
 def test_announced_failure_of_a_stack_hides_no_error_of_its_nested_stack() -> None:
     def scan(ref: StackRef, nested: list[StackRef]) -> dict[str, Any]:
         if ref.name == "Shop":
-            nested.append(StackRef("Shop~Network", ref.region))
+            nested.append(StackRef("Shop~Network", ref.region, SourceKind.CDKD))
             raise ScanFailed("denied")
         raise PublishError("not stored")
 
     with pytest.raises(PublishError):
-        scan_with_nested(StackRef("Shop", "us-east-1"), scan, ())
+        scan_with_nested(StackRef("Shop", "us-east-1", SourceKind.CDKD), scan, ())
 
 
 @table(
@@ -77,7 +77,7 @@ def test_nested_stack_without_state_is_an_error_while_its_parent_has_it(
 ) -> None:
     store = Mock()
     store.load.return_value = Mock(records={logical_id: Mock()}, unreadable=[])
-    assert is_declared_by_parent(store, StackRef("Shop~Network", "us-east-1")) is is_declared
+    assert is_declared_by_parent(store, StackRef("Shop~Network", "us-east-1", SourceKind.CDKD)) is is_declared
 
 
 def test_nested_stack_with_its_own_scanner_is_not_scanned_twice() -> None:
@@ -86,9 +86,9 @@ def test_nested_stack_with_its_own_scanner_is_not_scanned_twice() -> None:
 
     def scan(ref: StackRef, found: list[StackRef]) -> dict[str, Any]:
         scanned.append(ref.name)
-        found.extend(StackRef(name, ref.region) for name in names)
+        found.extend(StackRef(name, ref.region, SourceKind.CDKD) for name in names)
         return {}
 
-    scan_with_nested(StackRef("Shop", "us-east-1"), scan, excluded=["Shop~Data"])
+    scan_with_nested(StackRef("Shop", "us-east-1", SourceKind.CDKD), scan, excluded=["Shop~Data"])
 
     assert scanned == ["Shop", "Shop~Network"]

@@ -43,7 +43,7 @@ SIDE_EFFECT = make_scan(make_edited_queue(Suppression(kind=SuppressionKind.SIDE_
 
 
 def make_event(**fields: Any) -> ScanEvent:
-    return ScanEvent.model_validate({"stack": A.name, "region": A.region, **fields})
+    return ScanEvent.from_request({"stack": A.name, "region": A.region, **fields})
 
 
 def make_context(**fields: Any) -> Any:

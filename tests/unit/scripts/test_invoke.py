@@ -12,12 +12,12 @@ from zipfile import ZipFile
 import pytest
 
 from driftwarden.core.errors import ConfigurationError, UsageError
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from scripts.invoke import load_settings, select_stack
 
 
 def build_stack(name: str, region: str = "eu-west-1") -> StackId:
-    return StackId("123456789012", region, name)
+    return StackId("123456789012", region, name, SourceKind.CDKD)
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateBucketError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation, StateStore
 from tests.support.state.bucket import Put, S3FaultInjector
@@ -55,7 +55,7 @@ def test_deleted_bucket_is_reported_as_missing(store: StateStore, s3: Any) -> No
     assert store.list_stacks() == ()
     s3.delete_bucket(Bucket=BUCKET)
     with pytest.raises(StateBucketError, match=f"{BUCKET} does not exist"):
-        store.load(StackRef("Shop", "us-east-1"))
+        store.load(StackRef("Shop", "us-east-1", SourceKind.CDKD))
 
 
 def test_an_invalid_bucket_name_is_a_clear_error(clients: Clients) -> None:
@@ -71,7 +71,7 @@ def test_a_bucket_in_another_region_is_used_through_that_region(clients: Clients
     store = StateStore(clients)
 
     assert store.bucket.region == "eu-west-3"
-    assert store.load(StackRef("Shop", "us-east-1")).ref.region == "us-east-1"
+    assert store.load(StackRef("Shop", "us-east-1", SourceKind.CDKD)).ref.region == "us-east-1"
 
 
 @pytest.mark.parametrize("status", [301, 400, 403])
@@ -102,7 +102,7 @@ def test_load_works_without_head_bucket_permission(
 ) -> None:
     put("Shop/us-east-1/state.json")
     faults.return_error("HeadBucket", 403, "")
-    assert store.load(StackRef("Shop", "us-east-1")).version == 8
+    assert store.load(StackRef("Shop", "us-east-1", SourceKind.CDKD)).version == 8
 
 
 def test_every_call_sets_expected_bucket_owner(

@@ -7,11 +7,11 @@ from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, 
 
 from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.state import StateStore
 from tests.support.state.bucket import S3FaultInjector
 
-REF = StackRef("Shop", "us-east-1")
+REF = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 
 
 def get_load_error(store: StateStore) -> StateError:

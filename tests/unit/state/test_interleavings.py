@@ -14,11 +14,11 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from driftwarden.core.errors import LockHeld, StateConflict, StateError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.state.lock import TIME_TO_LIVE, LockOperation, StackLock
 from tests.support.state.fake_bucket import FakeStateBucket, SteppedProcess, raise_connection_lost
 
-REF = StackRef("Shop", "eu-west-1")
+REF = StackRef("Shop", "eu-west-1", SourceKind.CDKD)
 LOCK, STATE = "lock.json", "state.json"
 REQUESTS = 8
 """Number of scheduling choices to enumerate. The processes then finish sequentially."""

@@ -10,13 +10,13 @@ import pytest
 from botocore.exceptions import ReadTimeoutError
 
 from driftwarden.core.errors import LockHeld, StateBucketError, StateError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.state import LockOperation, StackLock, StateStore
 from tests.support.state.bucket import FakeClock, S3FaultInjector
 
 BUCKET = "cdkd-state-123456789012"
 KEY = "cdkd/Shop/us-east-1/lock.json"
-SHOP = StackRef("Shop", "us-east-1")
+SHOP = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 MINUTE = 60
 READ_TIMEOUT = ReadTimeoutError(endpoint_url="https://s3")
 
@@ -89,10 +89,10 @@ def test_two_of_our_own_processes_exclude_each_other(store: StateStore, lock: St
 
 
 def test_locks_of_other_stacks_and_regions_do_not_matter(store: StateStore, lock: StackLock) -> None:
-    other_lock = store.control.lock(StackRef("Shop", "eu-west-1"), LockOperation.ACCEPT)
+    other_lock = store.control.lock(StackRef("Shop", "eu-west-1", SourceKind.CDKD), LockOperation.ACCEPT)
     with lock, other_lock:
         lock.check(SHOP)
-        other_lock.check(StackRef("Shop", "eu-west-1"))
+        other_lock.check(StackRef("Shop", "eu-west-1", SourceKind.CDKD))
 
 
 def test_an_expired_lock_is_taken_over(lock: StackLock, s3: Any, clock: FakeClock) -> None:
@@ -170,7 +170,9 @@ def test_invalid_lock_fields_give_printable_message(
 def test_the_command_that_removes_a_lock_is_safe_to_paste(store: StateStore, s3: Any) -> None:
     s3.put_object(Bucket=BUCKET, Key="cdkd/a;reboot $(x)/us-east-1/lock.json", Body=b"[]")
     with pytest.raises(LockHeld, match=r"aws s3 rm 's3://.*a;reboot \$\(x\)/us-east-1/lock.json'"):
-        store.control.lock(StackRef("a;reboot $(x)", "us-east-1"), LockOperation.ACCEPT).acquire()
+        store.control.lock(
+            StackRef("a;reboot $(x)", "us-east-1", SourceKind.CDKD), LockOperation.ACCEPT
+        ).acquire()
 
 
 def test_renewal_extends_expiry(lock: StackLock, s3: Any, clock: FakeClock) -> None:

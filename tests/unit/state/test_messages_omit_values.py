@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.state import StateStore
 from tests.support.state.bucket import Put
 
@@ -29,7 +29,7 @@ RESOURCE_FIELDS = (
 def collect_messages(store: StateStore, region: str) -> list[str]:
     """Return all errors and warnings from loading the stack."""
     try:
-        state = store.load(StackRef("Shop", region))
+        state = store.load(StackRef("Shop", region, SourceKind.CDKD))
     except StateError as error:
         return [str(error)]
     return [*state.warnings, *(row.reason for row in state.unreadable)]

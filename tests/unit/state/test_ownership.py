@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import OtherStacks, StackRef, StateOrigin
+from driftwarden.core.model import OtherStacks, SourceKind, StackRef, StateOrigin
 from driftwarden.state.bucket import FetchedObject, StateBucket
 from driftwarden.state.cloudformation.api import StackApi
 from driftwarden.state.keys import StateKeys
@@ -57,7 +57,7 @@ class CountingBucket:
     def check(self) -> OtherStacks:
         clients = cast(Clients, SimpleNamespace(account_id="123456789012"))
         lookup = OwnershipLookup(clients, lambda: cast(StateBucket, self), StateKeys(), OwnershipOptions())
-        return lookup.exclude(StackRef("Shop", "us-east-1"))
+        return lookup.exclude(StackRef("Shop", "us-east-1", SourceKind.CDKD))
 
 
 def test_only_changed_state_is_downloaded_again() -> None:

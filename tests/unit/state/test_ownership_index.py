@@ -203,7 +203,9 @@ def test_running_deployments_are_listed_and_not_cached(account: Account) -> None
     (pending,) = stacks.find_by_type(SUBSCRIPTION)
     assert pending.is_deployed.awaits_deployment
     assert "Stack New " in stacks.check_unread().reason
-    assert [stacks.check_changing(StackRef(name, REGION)).is_no for name in ("New", "Old", "Fix")] == [
+    assert [
+        stacks.check_changing(StackRef(name, REGION, SourceKind.CDKD)).is_no for name in ("New", "Old", "Fix")
+    ] == [
         False,
         True,
         True,

@@ -8,10 +8,10 @@ import orjson
 import pytest
 
 from driftwarden.core.errors import StateUnreadable
-from driftwarden.core.model import NotComparedCause, Provenance, StackRef, StackState, StateOrigin
+from driftwarden.core.model import NotComparedCause, Provenance, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.state.schema import UNKNOWN_REGION, decode_document, read_document
 
-REF = StackRef("Shop", "eu-west-1")
+REF = StackRef("Shop", "eu-west-1", SourceKind.CDKD)
 ORIGIN = StateOrigin(bucket="states", key="cdkd/Shop/eu-west-1/state.json", etag='"e"')
 
 
@@ -219,13 +219,15 @@ def test_malformed_reads_add_unknown_region(imports: Any) -> None:
 
 def test_a_nested_stack_knows_its_parent() -> None:
     nested = {"version": 8, "resources": {}, "parentStack": "Root", "parentLogicalId": "Child"}
-    assert parse({**nested, "parentRegion": "us-east-1"}).parent == StackRef("Root", "us-east-1")
-    assert parse(nested).parent == StackRef("Root", "eu-west-1")
+    assert parse({**nested, "parentRegion": "us-east-1"}).parent == StackRef(
+        "Root", "us-east-1", SourceKind.CDKD
+    )
+    assert parse(nested).parent == StackRef("Root", "eu-west-1", SourceKind.CDKD)
     assert parse({**nested, "parentStack": None}).parent is None
 
 
 def test_control_characters_in_names_never_reach_an_error_message() -> None:
-    hostile = StackRef("Sh\x1b[31mop\n\u202e", "eu\r-1")
+    hostile = StackRef("Sh\x1b[31mop\n\u202e", "eu\r-1", SourceKind.CDKD)
     origin = StateOrigin(bucket="b", key="cdkd/Sh\x1b\n\u2028/state.json", etag="e")
     for body in (b"{", b'{"version": "12\\u001b[0m\\n"}', b"[]"):
         with pytest.raises(StateUnreadable) as caught:

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import ResourceState, StackRef
+from driftwarden.core.model import ResourceState, SourceKind, StackRef
 from driftwarden.secrets import Redactor
 from driftwarden.secrets.output.state_policy import find_secret_paths
 from driftwarden.state import LockOperation, StateStore, store
@@ -19,7 +19,7 @@ from tests.support.state.bucket import Put
 
 pytestmark = pytest.mark.slow
 
-SHOP = StackRef("Shop", "us-east-1")
+SHOP = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 SECRET = "tr0ub4dor-and-3"
 REFERENCE = "{{resolve:secretsmanager:db}}"
 PACKAGE_ROOT = Path(store.__file__).parents[1]

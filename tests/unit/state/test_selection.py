@@ -7,14 +7,17 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import StateUnreadable
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.state import StateStore
 from driftwarden.state.selection import select_stacks
 from tests.support.state.bucket import Put
 
-WEB_EAST, WEB_WEST = StackRef("Web", "us-east-1"), StackRef("Web", "eu-west-1")
-SHOP = StackRef("Shop", "us-east-1")
+WEB_EAST, WEB_WEST = (
+    StackRef("Web", "us-east-1", SourceKind.CDKD),
+    StackRef("Web", "eu-west-1", SourceKind.CDKD),
+)
+SHOP = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 ALL = (SHOP, WEB_WEST, WEB_EAST)
 
 
@@ -35,18 +38,18 @@ def test_selects_by_name_and_region(name: str, region: str | None, expected: tup
 
 
 def test_nested_stacks_follow_their_parent() -> None:
-    child = StackRef("Shop~Data", "us-east-1")
+    child = StackRef("Shop~Data", "us-east-1", SourceKind.CDKD)
     assert select_stacks([child, *ALL], "Sho?", None, nested=True) == (SHOP, child)
 
 
 def test_control_characters_are_escaped() -> None:
-    known = [StackId("", "eu\u202e", "We\x1b[31mb\n")]
+    known = [StackId("", "eu\u202e", "We\x1b[31mb\n", SourceKind.CDKD)]
     for name in ("We\x1b[31mb", "We*", "\x07"):
         assert StackQuery(name, regions=["us-east-1"]).describe_unknown(known).isprintable()
 
 
 def test_unknown_stack_without_similar_name_lists_some_stacks() -> None:
-    known = [StackId("", "us-east-1", f"S{number:03}") for number in range(300)]
+    known = [StackId("", "us-east-1", f"S{number:03}", SourceKind.CDKD) for number in range(300)]
     assert StackQuery("Web").describe_unknown(known).endswith("S003, S004 and 295 more.")
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import LockHeld, StateConflict, StateError, StateNotFound, StateUnreadable
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation, StateStore
 from driftwarden.state.schema import UNKNOWN_REGION
@@ -19,7 +19,7 @@ from tests.support.state.bucket import FakeClock, Put, S3FaultInjector
 pytestmark = pytest.mark.slow
 
 BUCKET = "cdkd-state-123456789012"
-SHOP = StackRef("Shop", "us-east-1")
+SHOP = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 REGIONAL_KEY = "Shop/us-east-1/state.json"
 LEGACY_KEY = "Shop/state.json"
 
@@ -39,10 +39,10 @@ class TestListing:
         put("App~Child/us-east-1/state.json")
         put("Old/state.json", region="ap-south-1")
         assert store.list_stacks() == (
-            StackRef("App~Child", "us-east-1"),
-            StackRef("Old", "ap-south-1"),
-            StackRef("Web", "eu-west-1"),
-            StackRef("Web", "us-east-1"),
+            StackRef("App~Child", "us-east-1", SourceKind.CDKD),
+            StackRef("Old", "ap-south-1", SourceKind.CDKD),
+            StackRef("Web", "eu-west-1", SourceKind.CDKD),
+            StackRef("Web", "us-east-1", SourceKind.CDKD),
         )
 
     @pytest.mark.parametrize(
@@ -99,7 +99,7 @@ class TestListing:
     )
     def test_legacy_state_without_region_is_listed(self, store: StateStore, put: Put, body: bytes) -> None:
         put(LEGACY_KEY, body)
-        assert store.list_stacks() == (StackRef("Shop", ""),)
+        assert store.list_stacks() == (StackRef("Shop", "", SourceKind.CDKD),)
 
     def test_names_with_control_characters_survive_the_listing(self, store: StateStore, put: Put) -> None:
         put("Sh\x1b[31mop\n/us-east-1/state.json")
@@ -140,7 +140,7 @@ class TestLoading:
     ) -> None:
         put(LEGACY_KEY)
         with pytest.raises(StateUnreadable, match="cdkd migrates the record"):
-            store.load(StackRef("Shop", region))
+            store.load(StackRef("Shop", region, SourceKind.CDKD))
 
     def test_the_key_of_the_current_layout_wins(self, store: StateStore, put: Put) -> None:
         put(REGIONAL_KEY, version=9)
@@ -169,12 +169,14 @@ class TestLoading:
             put(f"{name}/us-east-1/state.json", stackName=name)
         store = StateStore(clients)
         with ThreadPoolExecutor(16) as pool:
-            states = list(pool.map(lambda name: store.load(StackRef(name, "us-east-1")), names))
+            states = list(
+                pool.map(lambda name: store.load(StackRef(name, "us-east-1", SourceKind.CDKD)), names)
+            )
         assert [state.ref.name for state in states] == names
 
 
 class TestAncestors:
-    CHILD = StackRef("Shop~A~B", "us-east-1")
+    CHILD = StackRef("Shop~A~B", "us-east-1", SourceKind.CDKD)
 
     def put_nested_stacks(self, put: Put, **root: Any) -> None:
         put("Shop~A~B/us-east-1/state.json", parentStack="Shop~A", parentRegion="us-east-1")
@@ -187,7 +189,7 @@ class TestAncestors:
         )
         state = store.load(self.CHILD)
         assert state.foreign_regions == {"eu-west-1"}
-        assert (state.parent, state.warnings) == (StackRef("Shop~A", "us-east-1"), ())
+        assert (state.parent, state.warnings) == (StackRef("Shop~A", "us-east-1", SourceKind.CDKD), ())
 
     def test_local_ancestors_add_no_foreign_region(self, store: StateStore, put: Put) -> None:
         self.put_nested_stacks(
@@ -198,7 +200,7 @@ class TestAncestors:
     def test_parent_region_is_inherited(self, store: StateStore, put: Put) -> None:
         put("Shop~A/us-east-1/state.json", parentStack="Shop", parentRegion="eu-west-1")
         put("Shop/eu-west-1/state.json")
-        assert store.load(StackRef("Shop~A", "us-east-1")).foreign_regions == {"eu-west-1"}
+        assert store.load(StackRef("Shop~A", "us-east-1", SourceKind.CDKD)).foreign_regions == {"eu-west-1"}
 
     def test_parent_cycle_terminates(self, store: StateStore, put: Put) -> None:
         self.put_nested_stacks(put, parentStack="Shop~A~B")
@@ -218,7 +220,7 @@ class TestAncestors:
     ) -> None:
         put("Shop~A/us-east-1/state.json", parentStack="Shop")
         put(REGIONAL_KEY, body)
-        state = store.load(StackRef("Shop~A", "us-east-1"))
+        state = store.load(StackRef("Shop~A", "us-east-1", SourceKind.CDKD))
         (warning,) = state.warnings
         assert "refused" in warning
         assert "StateUnreadable" in warning
@@ -289,7 +291,9 @@ class TestSaving:
         with pytest.raises(LockHeld):
             store.save(state, loaded, loaded, lock=released, redactor=Redactor())
         with (
-            store.control.lock(StackRef("Other", "us-east-1"), LockOperation.ACCEPT) as other,
+            store.control.lock(
+                StackRef("Other", "us-east-1", SourceKind.CDKD), LockOperation.ACCEPT
+            ) as other,
             pytest.raises(LockHeld),
         ):
             store.save(state, loaded, loaded, lock=other, redactor=Redactor())

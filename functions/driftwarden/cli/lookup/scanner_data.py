@@ -115,7 +115,7 @@ def _add_authors(
         return open_event_history(bucket, session.clients)
 
     def create_finder(state: StackState) -> AuthorFinder:
-        history = FindingHistory(stack=state.ref.name, region=state.ref.region)
+        history = FindingHistory.from_ref(state.ref)
         try:
             if bucket:
                 history = load_history(bucket, StackId.from_ref(state.ref, session.clients.account_id)).record

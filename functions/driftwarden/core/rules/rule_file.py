@@ -255,7 +255,7 @@ class _StateRuleFile(_RuleFile):
     alerts: Annotated[_AlertsTable, BeforeValidator(_reject_setting)] = _AlertsTable()
 
 
-def parse_rule_file(body: bytes, source: str, kind: SourceKind = SourceKind.CLOUDFORMATION) -> RuleFile:
+def parse_rule_file(body: bytes, source: str, kind: SourceKind) -> RuleFile:
     """Parse a rule file.
 
     Args:
@@ -278,8 +278,8 @@ def parse_rule_file(body: bytes, source: str, kind: SourceKind = SourceKind.CLOU
 
 
 def parse_rules(text: str, source: str = "the rule file") -> tuple[FileRule, ...]:
-    """Return only the rules of a file. See `parse_rule_file`."""
-    return parse_rule_file(text.encode(errors="surrogatepass"), source).rules
+    """Return only the rules of a local file, which may also have settings. See `parse_rule_file`."""
+    return parse_rule_file(text.encode(errors="surrogatepass"), source, SourceKind.CLOUDFORMATION).rules
 
 
 def _build_rules(file: _RuleFile, text: str, source: str) -> tuple[FileRule, ...]:

@@ -5,7 +5,8 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import Field
 
 from driftwarden.core.json_model import LenientModel, Timestamp
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.model import SeverityLevel, SourceKind, StackRef
+from driftwarden.core.omitted_source import StoredStackModel
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.findings.model.facts import FactRecord, StackFault
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding, has_valid_keys
@@ -55,7 +56,7 @@ class RetainedResource(LenientModel):
     left_at: Timestamp | Literal[""] = ""
 
 
-class FindingHistory(FactRecord, StackFieldsMixin):
+class FindingHistory(FactRecord, StoredStackModel, StackFieldsMixin):
     """The open and recently closed findings of a stack.
 
     Attributes:
@@ -95,7 +96,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
     schema_version: Literal[4] = 4
     stack: str
     region: str
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
     account: str = ""
     owner: str = ""
     scanner: str = ""
@@ -130,6 +131,11 @@ class FindingHistory(FactRecord, StackFieldsMixin):
     logged: dict[str, str] = Field(default={})
     pending_events: dict[_EventsName, str] = Field(default={})
     event_batches: Annotated[int, Field(ge=0, lt=2**53)] = 0
+
+    @classmethod
+    def from_ref(cls, ref: StackRef) -> Self:
+        """Return an empty history, for a stack whose stored one is not available."""
+        return cls(stack=ref.name, region=ref.region, source=ref.source)
 
     def is_valid_for(self, empty: Self) -> bool:
         return (

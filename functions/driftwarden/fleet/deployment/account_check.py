@@ -71,7 +71,7 @@ def check_account(
 
 def find_existing_stacks(clients: Clients, query: StackQuery, regions: Collection[str]) -> list[StackId]:
     """Return the caller's stacks that match, in these regions and cdkd's default bucket. Skip what fails."""
-    state = StateSource(state_prefix=DEFAULT_PREFIX, include=(), is_required=False)
+    state = StateSource(kind=SourceKind.CDKD, state_prefix=DEFAULT_PREFIX, include=(), is_required=False)
     listings = [_list_stacks(source, clients) for source in _list_sources(state, regions, [])]
     stacks = {StackId.from_ref(ref, clients.account_id) for listing in listings for ref in listing.refs}
     return sorted(filter(query.matches, stacks))
@@ -137,7 +137,7 @@ def _get_row_source(row: StackRow) -> StateSource | None:
     prefix, found, _ = key.rpartition(f"/{row.stack}/")
     if not found:
         return None
-    return StateSource(state_bucket=bucket, state_prefix=prefix, include=())
+    return StateSource(kind=SourceKind.CDKD, state_bucket=bucket, state_prefix=prefix, include=())
 
 
 def _list_stacks(source: StateSource, clients: Clients, *, only_roots: bool = False) -> StackListing:

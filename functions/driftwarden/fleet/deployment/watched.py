@@ -10,8 +10,9 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.errors import StackNotWatched
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import list_lineage
 from driftwarden.fleet.deployment.account_check import find_existing_stacks
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.fleet.discovery.inventory import StackInventory
@@ -101,7 +102,7 @@ class WatchedStacks:
 
     def explain_unwatched(self, query: StackQuery) -> Iterator[str]:
         """Yield sentences that say why no stack of this name is watched, and what to do."""
-        root = StackRef(query.name, "").root.name
+        root = list_lineage(query.name)[-1]
         if root != query.name and any(stack.name == root for stack in self.listed):
             yield f"If it is new, `{self.format_command('scan', root)}` finds it through its parent."
         elif self.listed:
@@ -120,7 +121,7 @@ class WatchedStacks:
 def _find_mismatch(inventory: StackInventory, query: StackQuery) -> str:
     """Return why the fleet skips such a stack, or "" if it may select it."""
     fleet = FleetDefinition.model_validate(inventory.selection)
-    lineage = StackRef(query.name, "").lineage
+    lineage = list_lineage(query.name)
 
     def matches(values: Sequence[str], patterns: Sequence[str]) -> bool:
         """Return whether any value matches. A part that the query leaves empty rules nothing out."""

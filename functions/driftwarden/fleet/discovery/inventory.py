@@ -12,6 +12,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.grouping import group_by
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.omitted_source import StoredStackModel
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
@@ -27,7 +28,7 @@ REGION_SEPARATOR: Final = ", region "
 T = TypeVar("T")
 
 
-class FleetMember(LenientModel, StackFieldsMixin):
+class FleetMember(LenientModel, StoredStackModel, StackFieldsMixin):
     """A stack in a fleet and the location of its state.
 
     Attributes:
@@ -41,7 +42,7 @@ class FleetMember(LenientModel, StackFieldsMixin):
     account: str
     region: str
     stack: str
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
     role_arn: str
     state_bucket: str | None = None
     state_prefix: str

@@ -25,6 +25,7 @@ from driftwarden.core.settings import (
     Source,
     StringFormat,
 )
+from driftwarden.core.stacks import list_lineage
 
 ShortString = Annotated[str, StringConstraints(min_length=1, max_length=256)]
 RegionPattern = Annotated[str, StringFormat(r"[^,\s]{1,256}", "one region or pattern, such as `eu-*`")]
@@ -136,7 +137,7 @@ class StateSource:
         owners: `(name glob, owner)` pairs. The first match wins.
     """
 
-    kind: SourceKind = SourceKind.CDKD
+    kind: SourceKind
     is_required: bool = True
     fleet: str = ""
     role_arn: str | None = None
@@ -173,7 +174,7 @@ class StateSource:
 
     def get_owner(self, name: str) -> str:
         """Return the owner of the first pattern that matches the stack or an ancestor, or ""."""
-        lineage = StackRef(name, "").lineage
+        lineage = list_lineage(name)
         for pattern, owner in self.owners:
             if any(fnmatchcase(stack, pattern) for stack in lineage):
                 return owner

@@ -14,6 +14,7 @@ from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_se
 
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import SeverityLevel, SourceKind, StateOrigin
+from driftwarden.core.omitted_source import StoredStackModel
 from driftwarden.core.redacted import PrintedPath
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel
@@ -167,13 +168,13 @@ class PlanScope(ExtensibleModel):
     construct_path: str = ""
 
 
-class PlanContent(ExtensibleModel, StackFieldsMixin):
+class PlanContent(ExtensibleModel, StoredStackModel, StackFieldsMixin):
     """The content that an approval covers. Its SHA-256 is the plan id."""
 
     account: str
     stack: str
     region: str
-    source: SourceKind = SourceKind.CDKD
+    source: SourceKind
     state: StateObjectRef
     resources: tuple[PlannedResource, ...]
     refused: tuple[RefusedResource, ...]

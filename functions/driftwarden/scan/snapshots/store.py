@@ -17,7 +17,7 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackId, StackState
+from driftwarden.core.model import StackId, StackRef, StackState
 from driftwarden.findings.lifecycle import restore_findings
 from driftwarden.findings.model.finding import FindingEnd, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
@@ -63,7 +63,6 @@ class SnapshotStore:
         problem: Why `compare` could not use the snapshot, or "".
         notices: About the objects that `report_integrity` copied.
         ends: How findings of the history ended, by key. Set by `compare`.
-        history: The history that `compare` read, or an empty one.
     """
 
     def __init__(
@@ -77,7 +76,7 @@ class SnapshotStore:
         self.problem = ""
         self.notices: list[Notice] = []
         self.ends: Mapping[str, FindingEnd] = {}
-        self.history = FindingHistory(stack="", region="")
+        self._history: FindingHistory | None = None
         self._clients = clients
         self._unsaved = unsaved
         self._objects = SnapshotObjects(bucket)
@@ -101,8 +100,9 @@ class SnapshotStore:
         """
         stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         history = self._load_history(stack)
-        self.history = history or self.history
-        scanner, results = complete_abridged_reads(scanner, results, self.history.list_live_findings())
+        self._history = history or self._history
+        live_findings = self.get_history(stack.ref).list_live_findings()
+        scanner, results = complete_abridged_reads(scanner, results, live_findings)
         hashes = SecretHashes(scanner, self.bucket, self._clients)
         try:
             self._objects.load(stack)
@@ -122,6 +122,10 @@ class SnapshotStore:
             self._has_read_history = history is not None
         return comparison.results
 
+    def get_history(self, ref: StackRef) -> FindingHistory:
+        """Return the history that `compare` read, or else an empty one of the stack."""
+        return self._history or FindingHistory.from_ref(ref)
+
     def _compare_with_snapshot(
         self,
         scanner: ResourceScanner,
@@ -140,7 +144,7 @@ class SnapshotStore:
             # No difference shows the values that are stored now, but they can have a copy of any secret.
             for record in state.records.values():
                 scanner.resolver.resolve_all(record, state)
-        checker = self._create_checker(scanner, self._list_earlier_findings(), snapshot_id)
+        checker = self._create_checker(scanner, self._list_earlier_findings(scanner.state.ref), snapshot_id)
         differ = SnapshotDiffer(
             scanner=scanner,
             hasher=create_hasher(lambda: self._key.plaintext),
@@ -166,13 +170,13 @@ class SnapshotStore:
     def _compare_without_snapshot(
         self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
     ) -> _Comparison:
-        findings = self._list_earlier_findings()
+        findings = self._list_earlier_findings(scanner.state.ref)
         checker = self._create_checker(scanner, findings, snapshot_id=None)
         checked = checker.check_all([self._drop_ended(scanner.state, result, findings) for result in results])
         return _Comparison(checked, checker.ends, next_snapshot=None)
 
-    def _list_earlier_findings(self) -> list[TrackedFinding]:
-        return restore_findings(self.history, self._unsaved).list_live_findings()
+    def _list_earlier_findings(self, ref: StackRef) -> list[TrackedFinding]:
+        return restore_findings(self.get_history(ref), self._unsaved).list_live_findings()
 
     def _create_checker(
         self, scanner: ResourceScanner, findings: list[TrackedFinding], snapshot_id: str | None

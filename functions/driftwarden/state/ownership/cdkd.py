@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from functools import cache, partial
 
 from driftwarden.core.errors import StateError, StateUnreadable
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.keys import StateKeys
 from driftwarden.state.lock import LockOperation, read_lock
@@ -80,7 +80,7 @@ class CdkdDeclarations:
     def load(self, key: str, type_names: Collection[str]) -> StackDeclarations:
         """Summarize all types, because they arrive in one file."""
         key = key.removeprefix(self._uri)
-        ref = self._keys.parse(key) or StackRef(key, "")
+        ref = self._keys.parse(key) or StackRef(key, "", SourceKind.CDKD)
         stored = self._bucket.get(key)
         if stored is None:
             return StackDeclarations(ref=ref)
@@ -88,7 +88,7 @@ class CdkdDeclarations:
             document = decode_document(stored.body, ref, stored.origin)
         except StateUnreadable as error:
             return StackDeclarations(ref=ref, revision=stored.etag, failure=str(error))
-        ref = StackRef(ref.name, ref.region or get_legacy_region(document))
+        ref = StackRef(ref.name, ref.region or get_legacy_region(document), SourceKind.CDKD)
         state = read_document(document, ref, stored.origin)
         failure = ""
         if state.unreadable:

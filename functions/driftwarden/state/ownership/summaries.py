@@ -147,7 +147,7 @@ class StackSummaries:
         stacks = self._content.stacks
         # In cdkd's bucket, a regional key takes precedence over a leftover legacy key.
         regional = [item.ref for item in listed.values() if item.ref.region]
-        superseded = {*regional, *(StackRef(ref.name, "") for ref in regional)}
+        superseded = {*regional, *(StackRef(ref.name, "", ref.source) for ref in regional)}
 
         current = {}
         for key, entry in listed.items():

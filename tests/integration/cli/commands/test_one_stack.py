@@ -45,6 +45,7 @@ LISTED = StackScanTarget(
     interval_minutes=114,
     account=ACCOUNT,
     region="us-east-1",
+    source=SourceKind.CDKD,
     state_bucket="state",
     state_prefix="cdkd",
 )
@@ -189,14 +190,17 @@ class TestScan:
         assert invoke("scan", "Billing").status == 0
 
     def test_ambiguous_name_lists_the_options_that_select_each_stack(self) -> None:
-        stacks = [StackId("1" * 12, "eu-west-1", "Shop"), StackId("2" * 12, "us-east-1", "Shop")]
+        stacks = [
+            StackId("1" * 12, "eu-west-1", "Shop", SourceKind.CDKD),
+            StackId("2" * 12, "us-east-1", "Shop", SourceKind.CDKD),
+        ]
         with pytest.raises(
             UsageError, match=r"1/Shop --stack-region eu-west-1, 2+/Shop --stack-region us-east-1$"
         ):
             StackQuery("Shop").select(stacks)
         assert StackQuery("Shop", account="2" * 12).select(stacks) == stacks[1:]
         assert StackQuery("Shop", regions=["eu-west-1"]).select(stacks) == stacks[:1]
-        assert StackQuery("Sh*").select([*stacks, StackId("1", "r", "Shed")])[1:] == stacks
+        assert StackQuery("Sh*").select([*stacks, StackId("1", "r", "Shed", SourceKind.CDKD)])[1:] == stacks
         with pytest.raises(UsageError, match="--source cloudformation"):
             StackQuery("Shop").select(
                 [stacks[0], StackId("1" * 12, "eu-west-1", "Shop", SourceKind.CLOUDFORMATION)]

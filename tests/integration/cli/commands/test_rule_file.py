@@ -12,7 +12,7 @@ import pytest
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.rules.authors import remove_authors
 from driftwarden.core.rules.exclusions import drop_expired
 from driftwarden.core.rules.rule_file import parse_rule_file
@@ -129,7 +129,9 @@ class TestExclusions:
         assert "unreadable" in run("status", "Shop0").out
 
     def test_applies_until_the_end_of_its_last_day(self) -> None:
-        exclusions = parse_rule_file(exclude("Shop0") + b"expires = 2030-01-31", FILE).exclusions
+        exclusions = parse_rule_file(
+            exclude("Shop0") + b"expires = 2030-01-31", FILE, SourceKind.CLOUDFORMATION
+        ).exclusions
         midnight = datetime(2030, 2, 1, tzinfo=UTC)
         assert drop_expired(exclusions, midnight - timedelta(seconds=1)) == [*exclusions]
         assert drop_expired(exclusions, midnight) == []
@@ -315,7 +317,7 @@ class TestRulesCommands:
         assert (run("rules", "store", file).status, new_fleet.account.objects[FILE]) == (1, RULE)
 
     def test_store_warns_about_a_listed_stack(self, file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        target = Mock(stack_id=StackId(ACCOUNT, "us-east-1", "Shop0"))
+        target = Mock(stack_id=StackId(ACCOUNT, "us-east-1", "Shop0", SourceKind.CDKD))
         target.name = "Shop0"
         deployment = Mock(clients=get_default_clients(), get_output=lambda _: "control")
         deployment.list_targets.return_value = [target]

@@ -92,7 +92,7 @@ def test_partial_scans_mask_what_a_full_scan_masks(sandbox: Sandbox, recorded: s
     create_parameter(sandbox, "Source", recorded=recorded, live=live)
     create_parameter(sandbox, "Copy", live=SECRET)
     reports = [sandbox.scan()]
-    sandbox.settings = ScanSettings(only=ResourceSelector.parse(["Copy"]))
+    sandbox.settings = ScanSettings(only=ResourceSelector.parse(["Copy"]), strict=False)
     reports.append(sandbox.scan_in_detail().report)
     assert [report.findings[0].live for report in (*reports, sandbox.scan())] == ["***"] * 3
     assert [change.live for step in sandbox.plan().resources for change in step.changes] == ["***"]

@@ -81,7 +81,7 @@ def test_type_missing_from_the_configuration_is_reported(sandbox: Sandbox) -> No
 
 
 def test_removal_that_the_role_cannot_send_is_not_offered(sandbox: Sandbox) -> None:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     s3 = sandbox.client("s3")
     s3.create_bucket(Bucket="files")
     sandbox.record("Files", "AWS::S3::Bucket", "files")

@@ -138,7 +138,7 @@ class TestSharedPolicy:
     @pytest.mark.parametrize("emptied", [["jobs"], ["jobs", "mail"]])
     def test_deleted_copy_is_not_restored_from_an_ignored_one(self, emptied: list[str]) -> None:
         rule = "[[ignore]]\ntype = '*'\npath = 'PolicyDocument.Statement.@role/web'\nreason = 'agreed'"
-        self.sandbox.settings = ScanSettings(ignore=parse_rules(rule))
+        self.sandbox.settings = ScanSettings(ignore=parse_rules(rule), strict=False)
         self.put("web", self.WIDER)
         for role in emptied:
             self.iam.delete_role_policy(RoleName=role, PolicyName="read")

@@ -140,7 +140,7 @@ def test_item_in_use_is_removed_only_by_path(sandbox: Sandbox, case: str, observ
         [1, 1],
     )
 
-    sandbox.settings = ScanSettings(undeclared="drift", only=ResourceSelector.parse([location]))
+    sandbox.settings = ScanSettings(undeclared="drift", only=ResourceSelector.parse([location]), strict=False)
     assert [result.status for result in sandbox.revert(in_bulk=True)] == ["reverted"]
     assert list_items(sandbox.plan()) == {}
 

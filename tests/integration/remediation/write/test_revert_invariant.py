@@ -122,7 +122,9 @@ def ignore_randomly(sandbox: Sandbox, rng: random.Random) -> list[Location]:
         f'[[ignore]]\nlogical_id = "{name}"\npath = {json.dumps(format_path(path))}\nreason = "intended"\n'
         for name, path in ignored
     )
-    sandbox.settings = ScanSettings(undeclared=rng.choice(("drift", "report")), ignore=parse_rules(rules))
+    sandbox.settings = ScanSettings(
+        undeclared=rng.choice(("drift", "report")), ignore=parse_rules(rules), strict=False
+    )
     return ignored
 
 

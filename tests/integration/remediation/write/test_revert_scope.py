@@ -65,11 +65,11 @@ def create_drifted_function(sandbox: Sandbox, *, observed: bool = True, **settin
 def test_unselected_values_survive(sandbox: Sandbox, selected_by: str, observed: bool) -> None:
     create_drifted_function(sandbox, observed=observed)
     if selected_by == "scan":
-        sandbox.settings = ScanSettings(only=ONLY_LOG)
+        sandbox.settings = ScanSettings(only=ONLY_LOG, strict=False)
     elif selected_by == "ignore rules":
         rule = '[[ignore]]\nlogical_id = "Fn"\npath = "Environment.Variables.{}"\nreason = "failover drill"\n'
         sandbox.settings = ScanSettings(
-            ignore=parse_rules("".join(map(rule.format, ("MODE", "ADDED", "DELETED"))))
+            ignore=parse_rules("".join(map(rule.format, ("MODE", "ADDED", "DELETED")))), strict=False
         )
     (result,) = sandbox.create_reverter().revert(
         sandbox.plan(), only=ONLY_LOG if selected_by == "approval" else ResourceSelector()
@@ -117,7 +117,7 @@ def test_side_effects_are_reported_without_secrets(sandbox: Sandbox, monkeypatch
 
 def ignore(sandbox: Sandbox, path: str) -> None:
     rule = f'[[ignore]]\ntype = "*"\npath = "{path}"\nreason = "intended"\n'
-    sandbox.settings = ScanSettings(undeclared="drift", ignore=parse_rules(rule))
+    sandbox.settings = ScanSettings(undeclared="drift", ignore=parse_rules(rule), strict=False)
 
 
 @pytest.mark.parametrize("observed", [True, False])

@@ -51,7 +51,7 @@ class Api:
 
 @pytest.fixture
 def stage(sandbox: Sandbox) -> Api:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     api = Api(sandbox)
     api.gateway.create_stage(
         restApiId=api.id,
@@ -246,7 +246,7 @@ def test_account_role_revert_warns(sandbox: Sandbox) -> None:
 
 
 def test_undeclared_account_role_is_kept(sandbox: Sandbox) -> None:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     gateway = sandbox.client("apigateway")
     gateway.update_account(patchOperations=[build_replace_op("/cloudwatchRoleArn", ROLE)])
     observed = {"CloudWatchRoleArn": ""}
@@ -273,7 +273,7 @@ def test_undeclared_account_role_is_kept(sandbox: Sandbox) -> None:
 def test_authorizer_change_sends_one_patch_operation(
     sandbox: Sandbox, path: str, value: str, expect: str, expected: dict[str, str]
 ) -> None:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     api = Api(sandbox)
     result = api.gateway.create_authorizer(
         restApiId=api.id,

@@ -68,7 +68,7 @@ class Api:
 
 @pytest.fixture
 def api(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Api:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return Api(sandbox, monkeypatch)
 
 

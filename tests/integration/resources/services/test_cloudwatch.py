@@ -65,7 +65,7 @@ class Alarm:
 
 @pytest.fixture
 def alarm(sandbox: Sandbox) -> Alarm:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return Alarm(sandbox)
 
 

@@ -75,7 +75,7 @@ class Pool:
 
 @pytest.fixture
 def pool(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Pool:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return Pool(sandbox, monkeypatch)
 
 

@@ -89,7 +89,7 @@ class Table:
 
 @pytest.fixture
 def table(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Table:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return Table(sandbox, monkeypatch)
 
 

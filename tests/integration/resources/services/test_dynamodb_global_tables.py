@@ -150,7 +150,7 @@ def test_reverts_table_level_setting(desired: dict[str, Any], expected: dict[str
 
 @pytest.fixture
 def recorded(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Sandbox:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     stub_operations(
         sandbox,
         monkeypatch,

@@ -240,7 +240,7 @@ def test_a_description_is_changed_without_touching_access(network: Network, grou
 
 
 def test_revokes_added_egress_and_keeps_default_rule(network: Network, group: str) -> None:
-    network.sandbox.settings = ScanSettings(undeclared="drift")
+    network.sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     rule = build_permission(SSH, OFFICE)
 
     def edit() -> None:
@@ -251,7 +251,7 @@ def test_revokes_added_egress_and_keeps_default_rule(network: Network, group: st
 
 
 def test_an_undeclared_egress_list_never_cuts_all_outbound_traffic(network: Network, group: str) -> None:
-    network.sandbox.settings = ScanSettings(undeclared="drift")
+    network.sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     everything = {"IpProtocol": "-1", "IpRanges": [ANYWHERE]}
     network.ec2.authorize_security_group_egress(
         GroupId=group, IpPermissions=[build_permission(HTTPS, ANYWHERE)]

@@ -175,7 +175,7 @@ def test_access_point_is_never_updated(sandbox: Sandbox) -> None:
 def test_access_point_that_is_being_deleted_is_not_an_addition(
     sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     sandbox.record(
         "Files", "AWS::EFS::FileSystem", sandbox.client("efs").create_file_system()["FileSystemId"]
     )

@@ -56,7 +56,7 @@ class RuleFixture:
 
 @pytest.fixture
 def rule(sandbox: Sandbox) -> RuleFixture:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return RuleFixture(sandbox)
 
 
@@ -78,7 +78,7 @@ def test_revert_sends_whole_rule(rule: RuleFixture, edited: dict[str, Any], expe
 
 
 def test_disabled_rule_stays_disabled(rule: RuleFixture) -> None:
-    rule.sandbox.settings = ScanSettings()
+    rule.sandbox.settings = ScanSettings(strict=False)
     rule.events.disable_rule(Name="orders", EventBusName="shop")
     rule.sandbox.record("Rule", "AWS::Events::Rule", rule.arn, {"Name": "orders"})
     ((_, params),) = rule.assert_round_trip(

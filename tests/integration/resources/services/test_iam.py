@@ -26,7 +26,7 @@ def build_policy(name: str, *actions: str) -> dict[str, Any]:
 
 @pytest.fixture
 def iam(sandbox: Sandbox) -> Any:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return boto3.client("iam", region_name=REGION)
 
 

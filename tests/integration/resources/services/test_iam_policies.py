@@ -22,7 +22,7 @@ from tests.support.scanners import make_record
 
 @pytest.fixture
 def iam(sandbox: Sandbox) -> Any:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     client = boto3.client("iam", region_name=REGION)
     for name in ("one", "two", "three"):
         client.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(TRUST))

@@ -50,7 +50,7 @@ class KeyFixture:
 
 @pytest.fixture
 def key(sandbox: Sandbox) -> KeyFixture:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return KeyFixture(sandbox)
 
 
@@ -77,7 +77,7 @@ def test_empty_policy_is_never_planned(sandbox: Sandbox, empty_value: Any) -> No
     key = KeyFixture(sandbox)
     observed = {**sandbox.read("Key"), "KeyPolicy": empty_value}
     sandbox.record("Key", "AWS::KMS::Key", key.id, {"KeyPolicy": empty_value}, observedProperties=observed)
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     sandbox.clear_calls()
     sandbox.revert()
     assert sandbox.calls == []

@@ -48,7 +48,7 @@ def create_role(name: str) -> str:
 @pytest.fixture
 def lambda_client(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Any:
     """Create a function, treat undeclared changes as drift, and return the client."""
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     gaps.stub_operations(
         sandbox,
         monkeypatch,

@@ -81,7 +81,7 @@ class LogGroupFixture:
 
 @pytest.fixture
 def group(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> LogGroupFixture:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return LogGroupFixture(sandbox, monkeypatch)
 
 

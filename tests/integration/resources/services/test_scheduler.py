@@ -69,7 +69,7 @@ class ScheduleFixture:
 def test_revert_sends_whole_schedule(
     sandbox: Sandbox, state: str, edited: dict[str, Any], expect: str
 ) -> None:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     schedule = ScheduleFixture(sandbox, State=state)
     extra = ["FlexibleTimeWindow.MaximumWindowInMinutes"] if "FlexibleTimeWindow" in edited else []
     ((operation, params),) = schedule.assert_round_trip(lambda: schedule.put(**edited), expect, *extra)
@@ -105,7 +105,7 @@ def test_unset_fields_are_omitted() -> None:
 
 @pytest.mark.parametrize("field", ["Target", "ScheduleExpression", "FlexibleTimeWindow"])
 def test_removing_required_field_is_refused(sandbox: Sandbox, field: str) -> None:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     schedule = ScheduleFixture(sandbox, FlexibleTimeWindow={"Mode": "FLEXIBLE", "MaximumWindowInMinutes": 5})
     observed = {**sandbox.read("Nightly"), field: {}}
     sandbox.record(

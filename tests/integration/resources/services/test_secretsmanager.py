@@ -46,7 +46,7 @@ class SecretFixture:
 
 @pytest.fixture
 def secret(sandbox: Sandbox) -> SecretFixture:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return SecretFixture(sandbox)
 
 
@@ -119,7 +119,7 @@ def test_undeclared_replica_is_never_deleted(sandbox: Sandbox) -> None:
     secret.manager.replicate_secret_to_regions(
         SecretId=secret.arn, AddReplicaRegions=[{"Region": "eu-west-1"}]
     )
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     (reason,) = sandbox.list_refusal_reasons()
     assert "a removed replica is deleted" in reason
     sandbox.clear_calls()

@@ -70,7 +70,7 @@ def test_added_redrive_policy_is_removed(sandbox: Sandbox, queue: str) -> None:
         "QueueArn"
     ]
     policy = json.dumps({"deadLetterTargetArn": arn, "maxReceiveCount": 3})
-    sandbox.settings = type(sandbox.settings)(undeclared="drift")
+    sandbox.settings = type(sandbox.settings)(undeclared="drift", strict=False)
 
     def edit() -> None:
         create_sqs_client().set_queue_attributes(QueueUrl=queue, Attributes={"RedrivePolicy": policy})
@@ -151,7 +151,7 @@ def test_longer_retention_does_not_warn(sandbox: Sandbox, queue: str) -> None:
 def test_topic_attribute_is_reverted(
     sandbox: Sandbox, topic: str, attribute: str, value: str, path: str
 ) -> None:
-    sandbox.settings = type(sandbox.settings)(undeclared="drift")
+    sandbox.settings = type(sandbox.settings)(undeclared="drift", strict=False)
 
     def edit() -> None:
         create_sns_client().set_topic_attributes(

@@ -50,7 +50,7 @@ class ParameterFixture:
 
 @pytest.fixture
 def parameter(sandbox: Sandbox) -> ParameterFixture:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return ParameterFixture(sandbox)
 
 

@@ -55,7 +55,7 @@ class StateMachineFixture:
 
 @pytest.fixture
 def machine(sandbox: Sandbox) -> StateMachineFixture:
-    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     return StateMachineFixture(sandbox)
 
 

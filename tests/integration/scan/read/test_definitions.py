@@ -62,7 +62,7 @@ def deploy_with_cdkd(
     account.client("s3").put_object(Bucket=STATE_BUCKET, Key=STATE_KEY, Body=json.dumps(state))
 
     def scan() -> StackReport:
-        loaded = open_source(SourceKind.CDKD, CLIENTS).load(StackRef("Shop", REGION))
+        loaded = open_source(SourceKind.CDKD, CLIENTS).load(StackRef("Shop", REGION, SourceKind.CDKD))
         return scan_states([loaded], CLIENTS, settings=ScanSettings(strict=True, undeclared="drift"))[0]
 
     return scan

@@ -48,7 +48,7 @@ def list_paths(sandbox: Sandbox) -> list[str]:
 
 def test_plain_revert_keeps_an_addition(sandbox: Sandbox) -> None:
     add(sandbox, "bucket_policy")
-    sandbox.settings = ScanSettings()
+    sandbox.settings = ScanSettings(strict=False)
     assert sandbox.revert() == []
     (finding,) = sandbox.scan().findings
     assert (finding.kind, finding.path) == ("addition", ("BucketPolicy",))
@@ -62,13 +62,13 @@ def test_ignore_mode_lists_nothing(sandbox: Sandbox, monkeypatch: pytest.MonkeyP
         monkeypatch,
         dict.fromkeys(("DescribeMetricFilters", "DescribeSubscriptionFilters"), requests.append),
     )
-    sandbox.settings = ScanSettings(undeclared="ignore")
+    sandbox.settings = ScanSettings(undeclared="ignore", strict=False)
     assert (scan_parent(sandbox), requests) == ((), [])
 
 
 def test_accepted_addition_is_quiet_until_it_changes(sandbox: Sandbox) -> None:
     add(sandbox, "metric_filter")
-    sandbox.settings, before = ScanSettings(), sandbox.document
+    sandbox.settings, before = ScanSettings(strict=False), sandbox.document
     sandbox.accept()
     assert sandbox.document == before
     sandbox.record("Parent", "AWS::Logs::LogGroup", GROUP, {"LogGroupName": GROUP})

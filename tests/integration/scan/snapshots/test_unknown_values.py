@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, SeverityLevel, StackRef, UnknownValue
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, SeverityLevel, SourceKind, StackRef, UnknownValue
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
@@ -160,7 +160,7 @@ def test_critical_edit_of_another_property_alerts(
     report = scan_with_unknown(data, case, edit)
     assert "{{unknown:" not in repr([(finding.expected, finding.live) for finding in report.findings])
     assert edit.keys() <= {f.path[0] for f in report.findings if f.severity.level is SeverityLevel.CRITICAL}
-    ref = StackRef(f"Shop{uuid4().hex}", "us-east-1")
+    ref = StackRef(f"Shop{uuid4().hex}", "us-east-1", SourceKind.CDKD)
 
     def run_scan(context: ScanContext, *_: object) -> Comparison:
         return Comparison(document=build_report(context, replace(report, ref=ref)), owner="")

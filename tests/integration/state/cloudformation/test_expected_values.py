@@ -144,7 +144,9 @@ def test_damaged_text_is_written_only_if_its_finding_is_selected(
         assert "non-ASCII" in account.run(*REVERT, *options).out
         assert account.get_variables() == {"WHEN": cron}
     source = account.open_source()
-    (scan,) = scan_stacks([source.load(SHOP)], source, CLIENTS, settings=ScanSettings(keeps_details=True))
+    (scan,) = scan_stacks(
+        [source.load(SHOP)], source, CLIENTS, settings=ScanSettings(keeps_details=True, strict=False)
+    )
     (finding,) = scan.report.findings
     for scope, count in ((PlanScope(), 0), (resolve_findings([finding.id], scan), 1)):  # As the gate plans.
         assert len(limit_plan(plan_stack(limit_scan(scan, scope)), scope).resources) == count

@@ -45,7 +45,7 @@ def test_account_without_cdkd_is_scanned_strictly_without_setup(account: Account
 
 
 def test_sources_have_separate_storage_keys() -> None:
-    stacks = [StackId.from_ref(ref, "1") for ref in (StackRef("Shop", REGION), SHOP)]
+    stacks = [StackId.from_ref(ref, "1") for ref in (StackRef("Shop", REGION, SourceKind.CDKD), SHOP)]
     keys = list(map(build_latest_key, stacks))
     assert keys == ["latest/1/us-east-1/Shop.json", "latest/1/us-east-1/cfn.Shop.json"]
     assert [parse_stack_key(key, LATEST) for key in keys] == stacks

@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.answer import NO, YES, Answer
-from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, StackRef
+from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, SourceKind, StackRef
 from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
 
 GROUP = f"arn:aws:elasticloadbalancing:{REGION}:{ACCOUNT}:targetgroup/{{}}/1".format
@@ -541,7 +541,7 @@ def test_controller_of_another_stack_explains_a_value_only_once_it_is_deployed(
     name: str, is_deployed: Answer, size: int, owners: list[Answer]
 ) -> None:
     action = ForeignResource(
-        stack=StackRef("Team", REGION),
+        stack=StackRef("Team", REGION, SourceKind.CDKD),
         logical_id="Night",
         resource_type="AWS::AutoScaling::ScheduledAction",
         physical_id="night",

@@ -77,7 +77,7 @@ def track(finding: TrackedFinding, reported: Any, source: Mock | None, **scan: A
         "covers": lambda _: True,
     } | scan
     document = Mock(findings=[reported] * bool(reported), get_key=lambda _: "key", started_at=NOW, **fields)
-    history = FindingHistory(stack="Shop", region="us-east-1")
+    history = FindingHistory(stack="Shop", region="us-east-1", source=SourceKind.CDKD)
     name = "suppressed" if finding.state is FindingState.IGNORED else "findings"
     after = track_authors(
         history, history.model_copy(update={name: [finding]}), Mock(document=document), source
@@ -259,7 +259,7 @@ def test_value_that_ended_during_a_deploy(fields: Any, source: SourceKind, is_se
 
 @table("is_known, revisions", {"new end": (False, [2]), "end of an earlier scan": (True, [])})
 def test_end_is_recorded_only_by_the_scan_that_finds_it(is_known: bool, revisions: list[int]) -> None:
-    after = FindingHistory(stack="Shop", region="us-east-1", findings=[close()])
+    after = FindingHistory(stack="Shop", region="us-east-1", source=SourceKind.CDKD, findings=[close()])
     before = after.model_copy(update={"findings": [close() if is_known else OPEN]})
     evidence = Mock(document=Mock(findings=[], destroyed=False, started_at=NOW, finished_at=NOW))
     (finding,) = track_authors(before, after, evidence, create_source()).findings

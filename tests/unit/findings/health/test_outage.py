@@ -40,9 +40,12 @@ def apply(record: AccountRecord, scans: list[Scan]) -> AccountRecord:
     histories: dict[str, FindingHistory] = {}
     for hour, scan in enumerate(scans):
         fields: Scan = {"account": "111122223333", "region": "us-east-1", "stack": "Shop", "resources": []}
+        fields["source"] = SourceKind.CDKD
         fields["finished_at"] = shift_timestamp(START, timedelta(hours=hour))
         document = ScanReport.model_construct(**(fields | scan))
-        empty = FindingHistory(stack=document.stack, region=document.region, account=document.account)
+        empty = FindingHistory(
+            stack=document.stack, region=document.region, source=SourceKind.CDKD, account=document.account
+        )
         history = track_faults(histories.get(document.stack, empty), document)
         histories[document.stack] = FindingHistory.parse(history.to_json_bytes())
         health = StackHealth(stack=history.stack_id, faults=history.faults, interval=timedelta(minutes=75))
@@ -113,7 +116,7 @@ def test_scan_that_ended_just_before_the_first_one_joins_without_an_alert() -> N
 def test_accounts_of_a_fleet_have_their_own_problems_under_one_heading() -> None:
     faults = {DOWN: StackFault(gaps=["a"], revision=1)}
     stacks = [
-        StackHealth(stack=StackId(account, "us-east-1", name), faults=faults)
+        StackHealth(stack=StackId(account, "us-east-1", name, SourceKind.CDKD), faults=faults)
         for account in ("111122223333", "444455556666")
         for name in ("Blog", "Shop")
     ]

@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, Suppression, SuppressionKind
-from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel
+from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel, SourceKind
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
@@ -67,7 +67,7 @@ class TestAlertPolicy:
 
     def test_lost_history_makes_findings_new(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
-        timeline.history = FindingHistory(stack="Shop", region="us-east-1")
+        timeline.history = FindingHistory(stack="Shop", region="us-east-1", source=SourceKind.CDKD)
         assert get_logical_ids(timeline.scan(make_drifted()).new) == ["Queue"]
 
     def test_changed_mask_hash_is_not_a_change(self, timeline: ScanTimeline) -> None:

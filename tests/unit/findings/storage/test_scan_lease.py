@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
 
-STACK = StackId("111122223333", "us-east-1", "Shop~Payments")
+STACK = StackId("111122223333", "us-east-1", "Shop~Payments", SourceKind.CDKD)
 KEY = "running/111122223333/us-east-1/Shop~Payments.json"
 NOW = datetime(2025, 1, 31, 8, 15, tzinfo=UTC)
 LATER = NOW + timedelta(minutes=15)

@@ -69,12 +69,14 @@ def get_removed(changes: InventoryChanges) -> list[StackId]:
 
 
 def make_ref(name: str, region: str = "eu-west-1") -> StackRef:
-    return StackRef(name, region)
+    return StackRef(name, region, SourceKind.CDKD)
 
 
 def test_one_name_in_two_accounts_is_two_stacks() -> None:
     changes = discover({account: [make_ref("Shop")] for account in ACCOUNTS})
-    assert changes.new == tuple(StackId(account, "eu-west-1", "Shop") for account in ACCOUNTS)
+    assert changes.new == tuple(
+        StackId(account, "eu-west-1", "Shop", SourceKind.CDKD) for account in ACCOUNTS
+    )
     assert [member.role_arn for member in changes.discovered] == ROLES
     assert (get_removed(changes), changes.inventory.gaps) == ([], [])
 
@@ -102,7 +104,7 @@ def test_patterns_filter_stacks_and_assign_owners() -> None:
 def test_removed_stack_is_reported_once() -> None:
     first = discover({ACCOUNTS[0]: [make_ref("Shop"), make_ref("Old")], ACCOUNTS[1]: []})
     second = discover({ACCOUNTS[0]: [make_ref("Shop")], ACCOUNTS[1]: []}, first.inventory)
-    assert get_removed(second) == [StackId(ACCOUNTS[0], "eu-west-1", "Old")]
+    assert get_removed(second) == [StackId(ACCOUNTS[0], "eu-west-1", "Old", SourceKind.CDKD)]
     assert not get_removed(discover({ACCOUNTS[0]: [make_ref("Shop")], ACCOUNTS[1]: []}, second.inventory))
 
 
@@ -132,7 +134,7 @@ def test_state_without_region_does_not_affect_others() -> None:
         f"fleet shops, role {ROLES[0]}, stack Legacy"
     ]
     second = discover({ACCOUNTS[0]: [make_ref("Legacy", "")], ACCOUNTS[1]: []}, first.inventory)
-    assert get_removed(second) == [StackId(ACCOUNTS[0], "eu-west-1", "Old")]
+    assert get_removed(second) == [StackId(ACCOUNTS[0], "eu-west-1", "Old", SourceKind.CDKD)]
 
 
 def test_duplicate_stack_is_scanned_once_and_reported() -> None:

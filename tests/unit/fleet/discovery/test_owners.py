@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.fleet.discovery.owners import get_owner_from_tag
 
 TEAM_TAGS = [{"Key": "team", "Value": "shop"}]
@@ -21,7 +21,9 @@ def get_owner(*resources: dict[str, Any]) -> str:
         for number, properties in enumerate(resources)
     }
     origin = StateOrigin(bucket="states", key="state.json", etag='"1"')
-    state = StackState(ref=StackRef("Shop", "eu-west-1"), version=8, records=records, origin=origin)
+    state = StackState(
+        ref=StackRef("Shop", "eu-west-1", SourceKind.CDKD), version=8, records=records, origin=origin
+    )
     return get_owner_from_tag(state, "team")
 
 

@@ -307,9 +307,9 @@ def test_a_refused_reference_makes_the_resource_unresolvable() -> None:
     scanner = make_scanner(record, (), "report")
     baseline = resolve_baseline(record, scanner.state, scanner.resolver)
     baseline = replace(baseline, cause=NotComparedCause.REFUSED, reason="no permission")
-    result = rescan_offline(scanner, record, {"DelaySeconds": 2}, ScanSettings())
+    result = rescan_offline(scanner, record, {"DelaySeconds": 2}, ScanSettings(strict=False))
     planned = expect_refusal(
-        plan_resource(replace(result, resolved_baseline=baseline), scanner, ScanSettings())
+        plan_resource(replace(result, resolved_baseline=baseline), scanner, ScanSettings(strict=False))
     )
     assert (planned.kind, planned.reason) == (RefusalKind.UNRESOLVABLE, "no permission")
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.findings import StackReport
+from driftwarden.core.findings import DriftPolicy, StackReport
 from driftwarden.core.model import Acceptance, DeletedResource, LiveResource, ReadFailure, ResourceState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.gate.iam.resource_arns import ArnScope
@@ -71,9 +71,11 @@ def plan(monkeypatch: pytest.MonkeyPatch, requests: Any) -> Planner:
         monkeypatch.setattr("driftwarden.scan.resource.scanner.find_parent_type", lambda _: None)
         subject, *siblings = (record for record, _ in resources)
         scanner = make_scanner(subject, siblings, "report", *acceptances)
-        settings = ScanSettings(only=ResourceSelector.parse([only] if only else []))
+        settings = ScanSettings(only=ResourceSelector.parse([only] if only else []), strict=False)
         result = rescan_resource(scanner, subject, settings)
-        report = StackReport(ref=REF, findings=result.findings, resources=())
+        report = StackReport(
+            ref=REF, findings=result.findings, resources=(), policy=DriftPolicy(strict=False)
+        )
         return plan_stack(
             StackScanDetails(scanner=scanner, settings=settings, results=(result,), report=report)
         )
@@ -321,7 +323,7 @@ def test_attachment_is_put_back_with_one_valid_request_that_its_session_allows(
         kind, declared | ({"PolicyDocument": DENY} if has_document else {}), physical_id=physical_id
     )
     assert plan((record, GONE)).resources
-    scanner, settings = make_scanner(record, (), "report"), ScanSettings()
+    scanner, settings = make_scanner(record, (), "report"), ScanSettings(strict=False)
     result = prepare_recreation(rescan_resource(scanner, record, settings), scanner)
     planned, _ = plan_resource(result, scanner, settings)
     assert planned and result.read_context

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.selector import SELECT_ALL
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
@@ -270,7 +270,7 @@ class TestRequestForStack:
         details = scan_case(case, has_capture=has_capture)
         (finding,), commands = (
             details.report.findings,
-            StackCommands(StackRef("Shop", "eu-west-1"), gate="Gate"),
+            StackCommands(StackRef("Shop", "eu-west-1", SourceKind.CDKD), gate="Gate"),
         )
         (refusal,) = limit_plan(plan_stack(details), WHOLE_STACK).refused
         steps = map(str, (*commands.iter_alert_steps(finding), *commands.iter_remediation_steps([finding])))

@@ -45,7 +45,7 @@ def scan(
     record: ResourceState, live: dict[str, Any], siblings: Sequence[ResourceState] = ()
 ) -> tuple[ResourceScanResult, ResourceScanner]:
     scanner = make_scanner(record, siblings, "drift")
-    return rescan_offline(scanner, record, live, ScanSettings(undeclared="drift")), scanner
+    return rescan_offline(scanner, record, live, ScanSettings(undeclared="drift", strict=False)), scanner
 
 
 def find_safeguard(

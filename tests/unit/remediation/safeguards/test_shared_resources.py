@@ -5,7 +5,7 @@ from __future__ import annotations
 from unittest.mock import Mock
 
 from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.core.model import ForeignResource, StackRef
+from driftwarden.core.model import ForeignResource, SourceKind, StackRef
 from driftwarden.remediation.safeguards.shared_resources import find_conflicts, list_conflict_warnings
 from driftwarden.remediation.write.desired import DesiredProperties
 from tests.support.scanners import make_record
@@ -27,7 +27,7 @@ def test_other_stack_declares(other_value: int, is_refused: bool, is_warned: boo
         resource_type=record.resource_type,
         physical_id=record.physical_id,
         properties={"DelaySeconds": other_value},
-        stack=StackRef("Other", "eu-west-1"),
+        stack=StackRef("Other", "eu-west-1", SourceKind.CDKD),
     )
     context = ComparisonContext(
         region="eu-west-1",

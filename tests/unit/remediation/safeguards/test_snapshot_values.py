@@ -52,7 +52,10 @@ def plan_claim(
     record = ResourceState(
         logical_id="Subject", resource_type=kind, physical_id="subject", properties=template or {}, **fields
     )
-    scanner, settings = make_scanner(record, (), "drift", *acceptances), ScanSettings(undeclared="drift")
+    scanner, settings = (
+        make_scanner(record, (), "drift", *acceptances),
+        ScanSettings(undeclared="drift", strict=False),
+    )
     # A forged snapshot can also influence the source that a difference claims.
     claim = Difference(path=path, expected=earlier, live=get_element(kind, live, path), source=Source.CAPTURE)
     result = replace(
@@ -71,7 +74,7 @@ def test_field_added_to_a_declared_element_is_not_blamed_on_the_snapshot() -> No
         properties={"Targets": [target]},
     )
     scanner = make_scanner(record, (), "drift")
-    settings = ScanSettings(undeclared="drift")
+    settings = ScanSettings(undeclared="drift", strict=False)
     result = rescan_offline(scanner, record, {"Targets": [{**target, "Input": "{}"}]}, settings)
     planned = plan_removal(replace(result, without_snapshot=result.differences), scanner)
     assert planned

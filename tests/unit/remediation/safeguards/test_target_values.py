@@ -41,9 +41,9 @@ def revert(
     hasher = create_hasher(lambda: b"key")
     findings = OpenFindingChecker(scanner, (), hasher, "")
     differ = SnapshotDiffer(scanner=scanner, hasher=hasher, findings=findings, now="2026-01-01T00:00:00Z")
-    settings = ScanSettings(only=ResourceSelector.parse([only] if only else []))
+    settings = ScanSettings(only=ResourceSelector.parse([only] if only else []), strict=False)
     if before is not None:
-        _, snapshot = differ.diff(rescan_offline(scanner, record, before, ScanSettings()), None)
+        _, snapshot = differ.diff(rescan_offline(scanner, record, before, ScanSettings(strict=False)), None)
         settings = replace(settings, compare_snapshot=lambda _, found: [differ.diff(found[0], snapshot)[0]])
     result = rescan_offline(scanner, record, live, settings)
     resolved = plan_removal(result, scanner, settings.only)

@@ -32,7 +32,7 @@ def test_cli_and_gate_show_the_dependent_change(api: str) -> None:
     step = plan_alarm(provisioned_by=api)
     assert list_item_notes("Subject", step.changes[0], lambda *_: "")[-1].strip() == NOTE
     state = {"bucket": "", "key": "", "etag": "", "versionId": None}
-    stack = {"account": "1", "stack": "Shop", "region": "us-east-1", "state": state}
+    stack = {"account": "1", "stack": "Shop", "region": "us-east-1", "source": "cdkd", "state": state}
     stored = PlanContent.model_validate({**stack, "resources": [step.to_dict()], "refused": []})
     assert build_plan_entries(stored, {})["resources"][0]["changes"][0]["dependents"] == NOTE
 

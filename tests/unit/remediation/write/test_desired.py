@@ -14,6 +14,7 @@ from driftwarden.core.model import (
     NotComparedCause,
     Path,
     ResourceState,
+    SourceKind,
     StackRef,
     StackState,
     StateOrigin,
@@ -64,7 +65,7 @@ def compute_desired(
     )
     records = {item.logical_id: item for item in (record, *siblings)}
     state = StackState(
-        ref=StackRef("Shop", "eu-west-1"),
+        ref=StackRef("Shop", "eu-west-1", SourceKind.CDKD),
         version=8,
         records=records,
         origin=StateOrigin(bucket="b", key="k", etag="e"),

@@ -32,7 +32,7 @@ KEY = "arn:aws:kms:eu-west-1:111122223333:key/a"
 def plan(
     record: ResourceState, edits: dict[str, Any], siblings: Sequence[ResourceState] = (), **grants: Any
 ) -> ResourcePlan:
-    scanner, settings = make_scanner(record, siblings, "report"), ScanSettings()
+    scanner, settings = make_scanner(record, siblings, "report"), ScanSettings(strict=False)
     result = rescan_offline(scanner, record, {**record.properties, **edits}, settings)
     return plan_resource(result, scanner, settings, None, partial(check_access, RevertGrants(**grants)))
 
@@ -234,7 +234,7 @@ def test_dependent_field_is_verified(factors: list[str], remaining: list[tuple[s
     record = make_record("Cognito::UserPool", {"MfaConfiguration": "OFF"})
     live = {"MfaConfiguration": "OPTIONAL", "EnabledMfas": ["SOFTWARE_TOKEN_MFA"]}
     scanner = make_scanner(record, (), "report")
-    baseline = rescan_offline(scanner, record, live, ScanSettings()).resolved_baseline
+    baseline = rescan_offline(scanner, record, live, ScanSettings(strict=False)).resolved_baseline
     assert baseline
     desired = DesiredProperties(values={**live, **record.properties}, drifted=frozenset(record.properties))
     complete = add_dependents(record.resource_type, desired, live)

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
@@ -101,8 +101,13 @@ def test_pages_fit_and_filter_without_csp_violations(
     scan: ScanReport, hostile: ScanReport, tmp_path: Path
 ) -> None:
     rows = [
-        build_row(apply_scan(FindingHistory(stack="Shop" * 30, region=scan.region), ScanEvidence(scan))),
-        build_unscanned_row(StackId(scan.account, scan.region, hostile.stack), "x" * 300),
+        build_row(
+            apply_scan(
+                FindingHistory(stack="Shop" * 30, region=scan.region, source=SourceKind.CDKD),
+                ScanEvidence(scan),
+            )
+        ),
+        build_unscanned_row(StackId(scan.account, scan.region, hostile.stack, SourceKind.CDKD), "x" * 300),
     ]
     (tmp_path / "index.html").write_bytes(render_fleet_page(build_fleet_report(rows, now=FINISHED), str))
     findings = [replace(f, id=compute_finding_id(scan.stack_id, f.logical_id, "")) for f in scan.findings]

@@ -8,9 +8,9 @@ from typing import Any
 import botocore.session
 import pytest
 
-from driftwarden.core.findings import RedactedResource, ResourceResult, StackReport
+from driftwarden.core.findings import DriftPolicy, RedactedResource, ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.resources.registry import list_types
 from driftwarden.scan.evaluate.evaluation import add_identifiers
@@ -38,7 +38,7 @@ def identify(
         dependencies=("Bucket",),
     )
     state = StackState(
-        ref=StackRef("Shop", region),
+        ref=StackRef("Shop", region, SourceKind.CDKD),
         version=8,
         records={"A": record, "Bucket": SECRET_BUCKET},
         origin=StateOrigin(bucket="b", key="k", etag="e"),
@@ -46,7 +46,11 @@ def identify(
     resource = ResourceResult(logical_id="A", resource_type=record.resource_type, outcome=Outcome.DELETED)
     redactor = Redactor()
     redactor.add(SECRET)
-    report = StackReport(ref=state.ref, resources=(RedactedResource(add_identifiers(resource, state)),))
+    report = StackReport(
+        ref=state.ref,
+        resources=(RedactedResource(add_identifiers(resource, state)),),
+        policy=DriftPolicy(strict=False),
+    )
     return redactor.redact_report(report).resources[0]
 
 

@@ -11,7 +11,7 @@ from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
@@ -74,7 +74,7 @@ def run_scan(aws: FakeSsm) -> Callable[..., StackReport]:
         clients = Clients(region=REGION)
         clients.__dict__["account_id"] = "123456789012"
         (report,) = scan_states(
-            [_make_state()], clients, settings=ScanSettings(compare_snapshot=compare_snapshot)
+            [_make_state()], clients, settings=ScanSettings(compare_snapshot=compare_snapshot, strict=False)
         )
         return report
 
@@ -92,7 +92,9 @@ def _make_state() -> StackState:
         for name in NAMES
     }
     origin = StateOrigin(bucket="state", key="state.json", etag="1")
-    return StackState(ref=StackRef("Shop", REGION), version=8, records=records, origin=origin)
+    return StackState(
+        ref=StackRef("Shop", REGION, SourceKind.CDKD), version=8, records=records, origin=origin
+    )
 
 
 def _get_outcomes(report: StackReport) -> list[Outcome]:

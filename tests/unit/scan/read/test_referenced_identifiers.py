@@ -10,7 +10,15 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.findings import DriftPolicy
-from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import (
+    NotComparedCause,
+    Outcome,
+    ResourceState,
+    SourceKind,
+    StackRef,
+    StackState,
+    StateOrigin,
+)
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -45,7 +53,7 @@ def scan_route(api: str, resolution: Resolution, **extra: Any) -> ResourceScanRe
         **extra,
     )
     state = StackState(
-        ref=StackRef("Shop", REGION),
+        ref=StackRef("Shop", REGION, SourceKind.CDKD),
         version=11,
         records={"Route": record},
         origin=StateOrigin(bucket="b", key="k", etag="e"),
@@ -55,7 +63,7 @@ def scan_route(api: str, resolution: Resolution, **extra: Any) -> ResourceScanRe
         access=ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter()),
         resolver=ConstantResolver(resolution),
         context=ComparisonContext(region=REGION, account_id="111122223333", siblings=state.records),
-        policy=DriftPolicy(),
+        policy=DriftPolicy(strict=False),
     ).detect_drift(record)
 
 

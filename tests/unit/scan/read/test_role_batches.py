@@ -10,7 +10,7 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.scan.states import scan_states
 
@@ -71,7 +71,9 @@ def _scan_outcomes(names: Sequence[str] = NAMES) -> list[Outcome]:
         for name in names
     }
     origin = StateOrigin(bucket="state", key="state.json", etag="1")
-    state = StackState(ref=StackRef("Shop", REGION), version=8, records=records, origin=origin)
+    state = StackState(
+        ref=StackRef("Shop", REGION, SourceKind.CDKD), version=8, records=records, origin=origin
+    )
     clients = Clients(region=REGION)
     clients.__dict__["account_id"] = "123456789012"
     (report,) = scan_states([state], clients)

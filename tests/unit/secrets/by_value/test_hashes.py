@@ -50,7 +50,10 @@ def test_oldest_hashes_are_dropped_at_the_limit() -> None:
     scanner = make_scanner(record, (), "drift")
     scanner.resolver.redactor.add(SECRET)
     results = [
-        replace(rescan_offline(scanner, record, {}, ScanSettings()), secret_values=(SECRET, "password"))
+        replace(
+            rescan_offline(scanner, record, {}, ScanSettings(strict=False)),
+            secret_values=(SECRET, "password"),
+        )
     ]
     stored = tuple(hash_secret(KEY, f"{SECRET}{number}") for number in range(MAX_SECRET_HASHES))
     hashes = SecretHashes(scanner, Mock(), Mock())

@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import (
+    DriftPolicy,
     Gap,
     GapCause,
     RedactedResource,
@@ -26,7 +27,7 @@ from driftwarden.core.findings import (
     SuppressionKind,
 )
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import ABSENT, Outcome, SecretText, Severity, SeverityLevel, StackRef
+from driftwarden.core.model import ABSENT, Outcome, SecretText, Severity, SeverityLevel, SourceKind, StackRef
 from driftwarden.secrets import Redactor, ResolvedBaseline, build_finding
 from driftwarden.secrets.text.entropy import is_distinctive
 from tests.support.scanners import make_record
@@ -170,10 +171,11 @@ def test_report_is_redacted_except_logical_ids() -> None:
     )
     report = redactor.redact_report(
         StackReport(
-            ref=StackRef("Shop", "eu-west-1"),
+            ref=StackRef("Shop", "eu-west-1", SourceKind.CDKD),
             findings=(finding,),
             resources=(RedactedResource(resource),),
             warnings=(f"w {secret}",),
+            policy=DriftPolicy(strict=False),
         )
     )
     assert report.resources[0].logical_id == secret

@@ -185,7 +185,7 @@ def _build_state(request: Mapping[str, Any], record: ResourceState) -> StackStat
     siblings = _get_object(request, "siblings")
     records = {name: _parse_resource(sibling, name) for name, sibling in siblings.items()}
     records[record.logical_id] = record
-    ref = StackRef(str(request.get("stack", "")), str(request.get("region", "")))
+    ref = StackRef(str(request.get("stack", "")), str(request.get("region", "")), SourceKind.CDKD)
     return StackState(ref=ref, version=1, records=records, origin=StateOrigin(etag=""))
 
 

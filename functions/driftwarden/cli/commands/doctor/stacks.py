@@ -57,7 +57,7 @@ def _check_state_bucket(
     missing = ", ".join(
         f"{scanner.name} ({scanner.region})"
         for scanner in scanners
-        if not recorded & {StackRef(scanner.name, scanner.region), StackRef(scanner.name, "")}
+        if not recorded & {scanner.stack_id.ref, StackRef(scanner.name, "", scanner.source)}
     )
     if missing:
         yield Check("fail", "state bucket", f"s3://{bucket}/{prefix} has no state for {missing}.", fix)

@@ -357,7 +357,7 @@ def _find_authors(
     finder = AuthorFinder(
         state=state,
         events=events,
-        history=history or FindingHistory(stack=state.ref.name, region=state.ref.region),
+        history=history or FindingHistory.from_ref(state.ref),
         redact=session.redactor.sanitize_text,
     )
     return {format_path(finding.path): finder.find(finding) for finding in sort_findings(findings)}

@@ -253,6 +253,7 @@ def _format_result(deployment: Deployment, result: ScanResult) -> list[str]:
         account=report.account,
         findings=tuple(report.findings),
         resources=tuple(map(Redactor().redact_resource, report.resources)),
+        policy=report.policy,
         warnings=tuple(report.warnings),
     )
     *details, summary = (line.text for line in format_report(results))

@@ -107,7 +107,7 @@ def _iter_stack_rows(stack: StackRow, *, verbose: bool) -> Iterator[dict[str, st
 
 def _build_unwatched_row(item: UnwatchedItem) -> dict[str, str]:
     cells = {"status": "not watched", "account": item.account, "region": item.region}
-    if item.kind == "stack":
+    if item.source:
         return cells | {"stack": item.name, "source": item.source}
     return cells | {"detail": f"{item.kind} {item.name}"}
 

@@ -25,7 +25,7 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.managed_stacks import is_bootstrap_stack
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.findings.log.event import FindingEvent
@@ -75,6 +75,7 @@ def run_status(options: StatusOptions) -> int:
 
     # Add this account's stacks that nothing watches.
     state = StateSource(
+        kind=SourceKind.CDKD,
         state_bucket=session.options.state_bucket,
         state_prefix=options.state_prefix,
         include=(),
@@ -127,7 +128,7 @@ def _build_report(
     unwatched_stacks = {
         StackId(item.account, item.region, item.name, item.source): item
         for item in status.unwatched
-        if item.kind == "stack"
+        if item.source
     }
     known = {*unwatched_stacks, *(row.stack_id for row in status.rows)}
     selection = StackFilter(options.names, known, regions=options.regions, source=options.source)

@@ -15,6 +15,7 @@ from driftwarden.core.model import (
     NotComparedCause,
     Outcome,
     ResourceState,
+    SourceKind,
     StackRef,
     StackState,
     StateOrigin,
@@ -55,7 +56,7 @@ def scan_function(
         cdkd_capture=properties if observed else None,
     )
     state = StackState(
-        ref=StackRef("Shop", REGION),
+        ref=StackRef("Shop", REGION, SourceKind.CDKD),
         version=11,
         records={"Fn": record},
         origin=StateOrigin(bucket="b", key="k", etag="e"),
@@ -65,9 +66,9 @@ def scan_function(
         access=ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter()),
         resolver=OfflineResolver(),
         context=ComparisonContext(region=REGION, account_id="111122223333", siblings=state.records),
-        policy=DriftPolicy(undeclared="ignore"),
+        policy=DriftPolicy(undeclared="ignore", strict=False),
     )
-    return rescan_resource(scanner, record, ScanSettings()), scanner
+    return rescan_resource(scanner, record, ScanSettings(strict=False)), scanner
 
 
 def test_variables_are_unknown(function: StubResponses, read: ResourceReader) -> None:
@@ -93,7 +94,7 @@ def test_other_properties_are_compared_and_reverted(function: StubResponses, obs
     scan_result, scanner = scan_function({**DECLARED, "MemorySize": 512}, observed=observed)
     assert scan_result.resource.outcome is Outcome.DRIFTED
     assert [change.path for change in scan_result.findings] == [("MemorySize",)]
-    planned, _ = plan_resource(scan_result, scanner, ScanSettings())
+    planned, _ = plan_resource(scan_result, scanner, ScanSettings(strict=False))
     assert isinstance(planned, ResolvedStep)
     assert planned.step.properties == ("MemorySize",)
 
@@ -144,7 +145,7 @@ def test_error_is_a_gap_and_other_properties_are_reverted(
     assert advice in gap.reason
     assert "planted" not in gap.reason
     assert result.resource.withheld_paths == ()
-    planned, _ = plan_resource(result, scanner, ScanSettings())
+    planned, _ = plan_resource(result, scanner, ScanSettings(strict=False))
     assert isinstance(planned, ResolvedStep)
     assert planned.step.properties == ("MemorySize",)
 

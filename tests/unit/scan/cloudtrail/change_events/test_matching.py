@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.scan.cloudtrail.change_events.matching import match_writes
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, build_resource_index
 
@@ -56,7 +56,7 @@ def build_index(rows: dict[str, tuple[str, str, dict[str, Any]]]) -> ResourceInd
         for name, (kind, physical_id, properties) in rows.items()
     }
     state = StackState(
-        ref=StackRef("Shop", "eu-central-1"),
+        ref=StackRef("Shop", "eu-central-1", SourceKind.CDKD),
         version=8,
         records=records,
         origin=StateOrigin(bucket="state", key="k", etag="e"),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from unittest.mock import Mock, patch
 
+from driftwarden.core.model import SourceKind
 from driftwarden.scan.cloudtrail.change_events.resource_index import (
     ResourceIndex,
     hash_mentioned_identifiers,
@@ -12,7 +13,9 @@ from driftwarden.scan.cloudtrail.change_events.resource_index import (
 )
 from tests.support.tables import table
 
-INDEX = ResourceIndex(stack="Shop", region="us-east-1", account="111122223333", scanner="arn:scanner")
+INDEX = ResourceIndex(
+    stack="Shop", region="us-east-1", source=SourceKind.CDKD, account="111122223333", scanner="arn:scanner"
+)
 
 
 def dump(**fields: str) -> bytes:

@@ -11,13 +11,13 @@ from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.model import UNKNOWN, ForeignResource, OtherStacks, StackRef
+from driftwarden.core.model import UNKNOWN, ForeignResource, OtherStacks, SourceKind, StackRef
 from driftwarden.scan.snapshots.hidden.policies import check_hidden_policies
 from driftwarden.scan.snapshots.storage.document import ForeignPolicySnapshot
 from tests.support.scan.snapshots import BY_OTHER_STACK, HASHER, NO_KEY, ROLE, Scan
 from tests.support.scanners import make_record
 
-TEAM = StackRef("Team", "us-east-1")
+TEAM = StackRef("Team", "us-east-1", SourceKind.CDKD)
 Entries = dict[str, ForeignPolicySnapshot]
 
 

@@ -17,6 +17,7 @@ from driftwarden.core.model import (
     ForeignResource,
     OtherStacks,
     SeverityLevel,
+    SourceKind,
     StackRef,
     StateOrigin,
 )
@@ -397,7 +398,7 @@ class TestExpectations:
             resource_type="AWS::IAM::Policy",
             physical_id="grant",
             properties={"Roles": ["it"]},
-            stack=StackRef("Team", "us-east-1"),
+            stack=StackRef("Team", "us-east-1", SourceKind.CDKD),
         )
         others: Any = OtherStacks()
         others.find_by_type = lambda *_: iter([policy])
