@@ -23,9 +23,9 @@ def start() -> None:
         _travel(START, tick=True)
 
 
-def advance(duration: timedelta) -> None:
-    """Move the clock forward, and let it run from there."""
-    _travel(datetime.now(UTC) + duration, tick=True)
+def advance(duration: timedelta, *, tick: bool = True) -> None:
+    """Move the clock forward. It runs from there, unless `tick` is false."""
+    _travel(datetime.now(UTC) + duration, tick=tick)
 
 
 def freeze(moment: datetime) -> None:

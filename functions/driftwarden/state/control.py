@@ -45,18 +45,15 @@ class ControlStore:
         get_bucket: Returns cdkd's state bucket, or the control bucket for CloudFormation stacks. If None,
             the store is empty and cannot be written.
         keys: The bucket's key layout.
-        clock: Returns the Unix time in seconds.
     """
 
     def __init__(
         self,
         get_bucket: Callable[[], StateBucket] | None,
         keys: StateKeys | ControlKeys,
-        clock: Callable[[], float] = time.time,
     ) -> None:
         self._get_bucket = get_bucket
         self._keys = keys
-        self._clock = clock
 
     @property
     def has_bucket(self) -> bool:
@@ -156,7 +153,7 @@ class ControlStore:
                 problem=f"{format_s3_uri(self.bucket.name, key)} is corrupt. Scans ignore it, but it blocks "
                 "accepts and reverts. Delete it when no deployment is running."
             )
-        if lock is None or lock.body is None or lock.body.expires_at <= self._clock() * 1000:
+        if lock is None or lock.body is None or lock.body.expires_at <= time.time() * 1000:
             return LockStatus()
 
         operation = lock.body.describe_revert() or lock.body.operation
@@ -168,9 +165,7 @@ class ControlStore:
     def lock(self, ref: StackRef, operation: LockOperation, plan_id: str = "") -> StackLock:
         """Return a context manager that acquires the stack's lock on entry."""
         key = self._keys.build_lock_key(ref)
-        return StackLock(
-            self.bucket, key=key, ref=ref, operation=operation, plan_id=plan_id, clock=self._clock
-        )
+        return StackLock(self.bucket, key=key, ref=ref, operation=operation, plan_id=plan_id)
 
     def attach_acceptances(self, state: StackState) -> StackState:
         """Return the state with its acceptances, or with `acceptances_error` if they cannot be loaded."""

@@ -10,7 +10,6 @@ import shlex
 import socket
 import threading
 import time
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -108,7 +107,6 @@ class StackLock:
         ref: The stack to lock.
         operation: Operation to record in the lock.
         plan_id: The approved plan that a revert executes, if any.
-        clock: Returns the Unix time in seconds.
         renew_every: Renewal interval in seconds.
     """
 
@@ -120,7 +118,6 @@ class StackLock:
         ref: StackRef,
         operation: LockOperation,
         plan_id: str = "",
-        clock: Callable[[], float] = time.time,
         renew_every: float = _RENEWAL_INTERVAL,
     ) -> None:
         self.owner = f"{_get_username()}@{socket.gethostname()}:{os.getpid()}:{secrets.token_hex(4)}"
@@ -130,7 +127,6 @@ class StackLock:
         self._purpose: dict[str, str] = {"operation": operation}
         if plan_id:
             self._purpose["planId"] = plan_id
-        self._clock = clock
         self._renew_every = renew_every
         self._etag: str | None = None  # Set while the lock is held.
         self._expires_at = 0.0
@@ -190,7 +186,7 @@ class StackLock:
             LockHeld: The lock is for another stack, is not held or has expired.
         """
         with self._mutex:
-            if ref != self._ref or self._etag is None or self._clock() >= self._expires_at:
+            if ref != self._ref or self._etag is None or time.time() >= self._expires_at:
                 raise self._build_lost_error()
 
     def confirm(self) -> None:
@@ -237,7 +233,7 @@ class StackLock:
         return True
 
     def _put(self, etag: str | None) -> None:
-        now = self._clock()
+        now = time.time()
         expires_at = now + TIME_TO_LIVE
         body = {
             "owner": self.owner,
@@ -269,7 +265,7 @@ class StackLock:
         return existing.body is not None and existing.body.owner == self.owner
 
     def _is_expired(self, existing: StoredLock) -> bool:
-        return existing.body is not None and existing.body.expires_at <= self._clock() * 1000
+        return existing.body is not None and existing.body.expires_at <= time.time() * 1000
 
     def _build_held_error(self, existing: StoredLock | None) -> LockHeld:
         stack = f"Stack {format_stack_name(self._ref)}"
@@ -298,7 +294,7 @@ class StackLock:
     def _format_age(self, body: LockBody) -> str:
         if type(body.timestamp) not in {int, float}:
             return "an unknown time"
-        return f"{max(0, int(self._clock() - body.timestamp / 1000))} s"
+        return f"{max(0, int(time.time() - body.timestamp / 1000))} s"
 
 
 def _get_username() -> str:

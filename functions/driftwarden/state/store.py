@@ -57,7 +57,6 @@ class StateStore(StackSource):
         clients: AWS client factory for the account.
         bucket: Bucket name, or None to try cdkd's default names.
         prefix: Key prefix of the state files.
-        clock: Returns the Unix time in seconds.
         ownership: How other stacks are read.
     """
 
@@ -67,15 +66,13 @@ class StateStore(StackSource):
         *,
         bucket: str | None = None,
         prefix: str = DEFAULT_PREFIX,
-        clock: Callable[[], float] = time.time,
         ownership: OwnershipOptions | None = None,
     ) -> None:
         self._clients = clients
         self._bucket_name = bucket
         self._keys = StateKeys(prefix)
-        self._clock = clock
         self.kind = SourceKind.CDKD
-        self.control = ControlStore(lambda: self.bucket, self._keys, clock)
+        self.control = ControlStore(lambda: self.bucket, self._keys)
         self._bucket: StateBucket | None = None
         self._ownership = OwnershipLookup(
             clients, lambda: self.bucket, self._keys, ownership or OwnershipOptions()
@@ -232,7 +229,7 @@ class StateStore(StackSource):
             self.bucket.delete(state.origin.key, etag=legacy.etag)
 
     def _encode(self, state: StackState, document: Mapping[str, Any]) -> bytes:
-        stamped = {**document, "lastModified": int(self._clock() * 1000)}
+        stamped = {**document, "lastModified": int(time.time() * 1000)}
         try:
             return orjson.dumps(stamped, option=orjson.OPT_INDENT_2)
         except TypeError as error:

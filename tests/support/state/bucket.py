@@ -1,4 +1,4 @@
-"""Constants, a clock and fault injection for tests of the state bucket."""
+"""Fault injection for tests of the state bucket."""
 
 from __future__ import annotations
 
@@ -9,19 +9,6 @@ from typing import Any
 from botocore.awsrequest import AWSResponse
 
 from driftwarden.aws.clients import Clients
-
-NOW = 1_700_000_000.0
-
-
-class FakeClock:
-    """A manually advanced clock, in Unix seconds."""
-
-    def __init__(self) -> None:
-        self.now = NOW
-
-    def __call__(self) -> float:
-        return self.now
-
 
 Put = Callable[..., None]
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable
 from itertools import count
 
@@ -51,48 +50,3 @@ class FakeStateBucket:
 
 def raise_connection_lost(operation: str) -> None:
     raise StateError(f"{operation} got no response")
-
-
-class ProcessKilled(BaseException):
-    """Unwinds the thread of a killed process."""
-
-
-class SteppedProcess:
-    """A thread that pauses before each request until `step` is called."""
-
-    def __init__(self, program: Callable[[], None]) -> None:
-        self.ended, self._killed = False, False
-        self._go, self._stopped = threading.Semaphore(0), threading.Semaphore(0)
-        self._program = program
-        self.thread = threading.Thread(target=self._run, daemon=True)
-        self.thread.start()
-        self._stopped.acquire()
-
-    def step(self) -> None:
-        """Send the pending request and run until the next one."""
-        if not self.ended:
-            self._go.release()
-            self._stopped.acquire()
-
-    def kill(self) -> None:
-        """Prevent any further requests."""
-        self._killed = True
-
-    def pause(self) -> None:
-        """Block the process's own thread until the next step."""
-        if self._killed:
-            raise ProcessKilled
-        self._stopped.release()
-        self._go.acquire()
-        if self._killed:
-            raise ProcessKilled
-
-    def _run(self) -> None:
-        try:
-            self.pause()
-            self._program()
-        except ProcessKilled:
-            pass
-        finally:
-            self.ended = True
-            self._stopped.release()

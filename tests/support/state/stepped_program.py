@@ -121,6 +121,16 @@ class SteppedProgram:
             self._condition.notify_all()
 
 
+def pause_before(operation: str) -> None:
+    """Pause the calling program before a request to a fake, which `enable_stepping` does not see."""
+    if owner := _get_owner():
+        owner.send_when_allowed(lambda: None, operation)
+
+
+def _get_owner() -> SteppedProgram | None:
+    return getattr(threading.current_thread(), "owner", None)
+
+
 def _get_without_lock(attribute: cached_property[Any], instance: Any, _: Any = None) -> Any:
     """Compute a cached property as Python 3.12 does.
 
@@ -143,14 +153,14 @@ def enable_stepping() -> Iterator[None]:
     programs: set[SteppedProgram] = set()
 
     def intercept(client: Any, operation: str, params: Any) -> Any:
-        owner: SteppedProgram | None = getattr(threading.current_thread(), "owner", None)
+        owner = _get_owner()
         if owner is None or owner.is_exempt(operation, params):
             return request(client, operation, params)
         programs.add(owner)
         return owner.send_when_allowed(lambda: request(client, operation, params), operation)
 
     def start_owned(thread: threading.Thread) -> None:
-        owner = getattr(threading.current_thread(), "owner", None)
+        owner = _get_owner()
         if owner is not None:
             thread.owner = owner  # type: ignore[attr-defined]
         start(thread)

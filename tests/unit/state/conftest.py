@@ -15,7 +15,8 @@ from moto import mock_aws
 
 from driftwarden.aws.clients import Clients
 from driftwarden.state import StateStore
-from tests.support.state.bucket import FakeClock, Put, S3FaultInjector
+from tests.support import clock
+from tests.support.state.bucket import Put, S3FaultInjector
 
 ACCOUNT = "123456789012"
 BUCKET = f"cdkd-state-{ACCOUNT}"
@@ -53,13 +54,9 @@ def s3(aws: None) -> Any:
 
 
 @pytest.fixture
-def clock() -> FakeClock:
-    return FakeClock()
-
-
-@pytest.fixture
-def store(clients: Clients, s3: Any, clock: FakeClock) -> StateStore:
-    return StateStore(clients, clock=clock)
+def store(clients: Clients, s3: Any) -> StateStore:
+    clock.freeze(clock.START)
+    return StateStore(clients)
 
 
 @pytest.fixture

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
-import threading
 from contextlib import suppress
+from datetime import timedelta
 from itertools import product
 from typing import Any
 
@@ -16,7 +16,9 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 from driftwarden.core.errors import LockHeld, StateConflict, StateError
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.state.lock import TIME_TO_LIVE, LockOperation, StackLock
-from tests.support.state.fake_bucket import FakeStateBucket, SteppedProcess, raise_connection_lost
+from tests.support import clock
+from tests.support.state.fake_bucket import FakeStateBucket, raise_connection_lost
+from tests.support.state.stepped_program import SteppedProgram, pause_before
 
 REF = StackRef("Shop", "eu-west-1", SourceKind.CDKD)
 LOCK, STATE = "lock.json", "state.json"
@@ -32,31 +34,22 @@ class CounterScenario:
 
     def __init__(self, lock: bytes | None = None) -> None:
         self.bucket: Any = FakeStateBucket()
-        self.now = 1_700_000_000.0
+        clock.freeze(clock.START)
         self.successful_writes = 0
         self.bucket.put(STATE, b'{"count": 0}', etag=None)
         if lock:
             self.bucket.put(LOCK, lock, etag=None)
-        self.processes: dict[int, SteppedProcess] = {}
-        self.bucket.before_request = self._stop
+        self.bucket.before_request = pause_before
 
-    def start(self) -> SteppedProcess:
-        process = SteppedProcess(self._increment)
-        self.processes[process.thread.ident or 0] = process
-        return process
+    def start(self) -> SteppedProgram:
+        """Return a writer that is paused before its first request."""
+        return SteppedProgram("writer", self._increment).advance(0)
 
     def lock(self) -> StackLock:
-        return StackLock(
-            self.bucket, key=LOCK, ref=REF, operation=LockOperation.ACCEPT, clock=lambda: self.now
-        )
+        return StackLock(self.bucket, key=LOCK, ref=REF, operation=LockOperation.ACCEPT)
 
     def count(self) -> int:
         return int(json.loads(self.bucket.objects[STATE][0])["count"])
-
-    def _stop(self, operation: str) -> None:
-        process = self.processes.get(threading.get_ident())
-        if process:
-            process.pause()
 
     def _increment(self) -> None:
         lock = self.lock()
@@ -72,11 +65,10 @@ class CounterScenario:
                 lock.release()
 
 
-def finish(*processes: SteppedProcess) -> None:
-    for process in processes:
-        for _ in range(50):
-            process.step()
-        assert process.ended
+def finish(*programs: SteppedProgram) -> None:
+    for program in programs:
+        assert program.advance(50).finished
+        assert program.error is None
 
 
 @pytest.mark.parametrize("existing_lock", [None, EXPIRED_LOCK], ids=["free", "expired"])
@@ -85,7 +77,7 @@ def test_no_interleaving_loses_a_write_or_leaks_the_lock(existing_lock: bytes | 
         scenario = CounterScenario(existing_lock)
         pair = scenario.start(), scenario.start()
         for choice in order:
-            pair[choice].step()
+            pair[choice].advance(1)
         finish(*pair)
         assert scenario.count() == scenario.successful_writes >= 1
         assert LOCK not in scenario.bucket.objects
@@ -96,7 +88,7 @@ def test_active_lock_blocks_all_writers() -> None:
         scenario = CounterScenario(ACTIVE_LOCK)
         pair = scenario.start(), scenario.start()
         for choice in order:
-            pair[choice].step()
+            pair[choice].advance(1)
         finish(*pair)
         assert scenario.count() == scenario.successful_writes == 0
         assert scenario.bucket.objects[LOCK][0] == ACTIVE_LOCK
@@ -108,14 +100,10 @@ def test_crash_leaves_valid_state_and_expiring_lock(
 ) -> None:
     for steps in range(10):
         scenario = CounterScenario(existing_lock)
-        killed = scenario.start()
-        for _ in range(steps):
-            killed.step()
-        killed.kill()
-        finish(killed)
+        scenario.start().advance(steps).kill()
         before = scenario.count()
         assert before in (0, 1)
-        scenario.now += TIME_TO_LIVE + 1
+        clock.advance(timedelta(seconds=TIME_TO_LIVE + 1), tick=False)
         finish(scenario.start())
         assert scenario.count() == before + 1
         assert LOCK not in scenario.bucket.objects
@@ -167,7 +155,7 @@ class LockStateMachine(RuleBasedStateMachine):
 
     @rule(seconds=st.sampled_from([1, 600, 1200, 1801]))
     def advance_clock(self, seconds: int) -> None:
-        self.scenario.now += seconds
+        clock.advance(timedelta(seconds=seconds), tick=False)
 
     @rule(index=index)
     def read_state(self, index: int) -> None:

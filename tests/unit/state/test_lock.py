@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import threading
+import time
+from datetime import timedelta
 from typing import Any
 
 import orjson
@@ -12,7 +14,8 @@ from botocore.exceptions import ReadTimeoutError
 from driftwarden.core.errors import LockHeld, StateBucketError, StateError
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.state import LockOperation, StackLock, StateStore
-from tests.support.state.bucket import FakeClock, S3FaultInjector
+from tests.support import clock
+from tests.support.state.bucket import S3FaultInjector
 
 BUCKET = "cdkd-state-123456789012"
 KEY = "cdkd/Shop/us-east-1/lock.json"
@@ -38,18 +41,18 @@ def put_lock(s3: Any, body: Any) -> None:
     s3.put_object(Bucket=BUCKET, Key=KEY, Body=body if isinstance(body, bytes) else orjson.dumps(body))
 
 
-def make_foreign_lock(clock: FakeClock, *, age: float, **changes: Any) -> dict[str, Any]:
-    acquired_at = int((clock.now - age) * 1000)
+def make_foreign_lock(*, age: float, **changes: Any) -> dict[str, Any]:
+    acquired_at = int((time.time() - age) * 1000)
     fields = {"owner": "ann@build:7", "timestamp": acquired_at, "expiresAt": acquired_at + 30 * MINUTE * 1000}
     return {**fields, "operation": "deploy", **changes}
 
 
-def test_lock_object_matches_cdkd_format(lock: StackLock, s3: Any, clock: FakeClock) -> None:
+def test_lock_object_matches_cdkd_format(lock: StackLock, s3: Any) -> None:
     with lock:
         assert get_stored_lock(s3) == {
             "owner": lock.owner,
-            "timestamp": int(clock.now * 1000),
-            "expiresAt": int(clock.now * 1000) + 30 * MINUTE * 1000,
+            "timestamp": int(time.time() * 1000),
+            "expiresAt": int(time.time() * 1000) + 30 * MINUTE * 1000,
             "operation": "drift-revert",
         }
     assert get_stored_lock(s3) is None
@@ -59,8 +62,8 @@ def test_operation_names_match_cdkd_format() -> None:
     assert [operation.value for operation in LockOperation] == ["drift-accept", "drift-revert"]
 
 
-def test_held_lock_error_identifies_owner(lock: StackLock, s3: Any, clock: FakeClock) -> None:
-    put_lock(s3, make_foreign_lock(clock, age=5 * MINUTE))
+def test_held_lock_error_identifies_owner(lock: StackLock, s3: Any) -> None:
+    put_lock(s3, make_foreign_lock(age=5 * MINUTE))
     with pytest.raises(LockHeld) as caught:
         lock.acquire()
     for part in (
@@ -68,15 +71,15 @@ def test_held_lock_error_identifies_owner(lock: StackLock, s3: Any, clock: FakeC
         "ann@build:7",
         "operation deploy",
         "for 300 s",
-        "expires at 2023-11-14T22:38:20Z",
+        "expires at 2026-12-31T09:25:00Z",
         f"aws s3 rm s3://{BUCKET}/{KEY}",
     ):
         assert part in str(caught.value)
-    assert get_stored_lock(s3) == make_foreign_lock(clock, age=5 * MINUTE)
+    assert get_stored_lock(s3) == make_foreign_lock(age=5 * MINUTE)
 
 
-def test_lock_of_a_later_release_is_respected(lock: StackLock, s3: Any, clock: FakeClock) -> None:
-    later = make_foreign_lock(clock, age=MINUTE) | {"operation": "drift-import", "schemaVersion": 2}
+def test_lock_of_a_later_release_is_respected(lock: StackLock, s3: Any) -> None:
+    later = make_foreign_lock(age=MINUTE) | {"operation": "drift-import", "schemaVersion": 2}
     put_lock(s3, later)
     with pytest.raises(LockHeld, match="operation drift-import"):
         lock.acquire()
@@ -95,8 +98,8 @@ def test_locks_of_other_stacks_and_regions_do_not_matter(store: StateStore, lock
         other_lock.check(StackRef("Shop", "eu-west-1", SourceKind.CDKD))
 
 
-def test_an_expired_lock_is_taken_over(lock: StackLock, s3: Any, clock: FakeClock) -> None:
-    put_lock(s3, make_foreign_lock(clock, age=30 * MINUTE))
+def test_an_expired_lock_is_taken_over(lock: StackLock, s3: Any) -> None:
+    put_lock(s3, make_foreign_lock(age=30 * MINUTE))
     with lock:
         stored = get_stored_lock(s3)
         assert stored is not None
@@ -104,22 +107,20 @@ def test_an_expired_lock_is_taken_over(lock: StackLock, s3: Any, clock: FakeCloc
 
 
 def test_concurrently_renewed_lock_is_not_taken_over(
-    lock: StackLock, s3: Any, clock: FakeClock, faults: S3FaultInjector
+    lock: StackLock, s3: Any, faults: S3FaultInjector
 ) -> None:
-    put_lock(s3, make_foreign_lock(clock, age=31 * MINUTE))
-    renewed = make_foreign_lock(clock, age=0)
+    put_lock(s3, make_foreign_lock(age=31 * MINUTE))
+    renewed = make_foreign_lock(age=0)
     faults.run_before("DeleteObject", lambda: put_lock(s3, renewed))
     with pytest.raises(LockHeld, match="ann@build:7"):
         lock.acquire()
     assert get_stored_lock(s3) == renewed
 
 
-def test_loser_of_takeover_race_is_refused(
-    lock: StackLock, s3: Any, clock: FakeClock, faults: S3FaultInjector
-) -> None:
-    put_lock(s3, make_foreign_lock(clock, age=31 * MINUTE))
+def test_loser_of_takeover_race_is_refused(lock: StackLock, s3: Any, faults: S3FaultInjector) -> None:
+    put_lock(s3, make_foreign_lock(age=31 * MINUTE))
     faults.run_before("DeleteObject", lambda: s3.delete_object(Bucket=BUCKET, Key=KEY))
-    winner = make_foreign_lock(clock, age=0, owner="bob@ci:1")
+    winner = make_foreign_lock(age=0, owner="bob@ci:1")
 
     def take() -> None:
         faults.run_before("PutObject", lambda: put_lock(s3, winner))
@@ -130,10 +131,8 @@ def test_loser_of_takeover_race_is_refused(
     assert get_stored_lock(s3) == winner
 
 
-def test_concurrently_released_lock_is_acquired(
-    lock: StackLock, s3: Any, clock: FakeClock, faults: S3FaultInjector
-) -> None:
-    put_lock(s3, make_foreign_lock(clock, age=MINUTE))
+def test_concurrently_released_lock_is_acquired(lock: StackLock, s3: Any, faults: S3FaultInjector) -> None:
+    put_lock(s3, make_foreign_lock(age=MINUTE))
     faults.run_before("GetObject", lambda: s3.delete_object(Bucket=BUCKET, Key=KEY))
     with lock:
         lock.check(SHOP)
@@ -159,9 +158,9 @@ def test_malformed_lock_blocks_with_removal_hint(lock: StackLock, s3: Any, body:
     ],
 )
 def test_invalid_lock_fields_give_printable_message(
-    lock: StackLock, s3: Any, clock: FakeClock, changes: dict[str, Any]
+    lock: StackLock, s3: Any, changes: dict[str, Any]
 ) -> None:
-    put_lock(s3, make_foreign_lock(clock, age=0, **changes))
+    put_lock(s3, make_foreign_lock(age=0, **changes))
     with pytest.raises(LockHeld) as caught:
         lock.acquire()
     assert str(caught.value).isprintable()
@@ -175,26 +174,26 @@ def test_the_command_that_removes_a_lock_is_safe_to_paste(store: StateStore, s3:
         ).acquire()
 
 
-def test_renewal_extends_expiry(lock: StackLock, s3: Any, clock: FakeClock) -> None:
+def test_renewal_extends_expiry(lock: StackLock, s3: Any) -> None:
     with lock:
-        clock.now += 20 * MINUTE
+        clock.advance(timedelta(minutes=20), tick=False)
         lock.renew()
-        clock.now += 20 * MINUTE
+        clock.advance(timedelta(minutes=20), tick=False)
         lock.check(SHOP)
         stored = get_stored_lock(s3)
         assert stored is not None
-        assert stored["expiresAt"] == int((clock.now + 10 * MINUTE) * 1000)
+        assert stored["expiresAt"] == int((time.time() + 10 * MINUTE) * 1000)
 
 
-def test_check_fails_after_expiry(lock: StackLock, clock: FakeClock) -> None:
+def test_check_fails_after_expiry(lock: StackLock) -> None:
     with lock:
-        clock.now += 30 * MINUTE
+        clock.advance(timedelta(minutes=30), tick=False)
         with pytest.raises(LockHeld, match="not held any more"):
             lock.check(SHOP)
 
 
-def test_taken_over_lock_cannot_be_used(lock: StackLock, s3: Any, clock: FakeClock) -> None:
-    foreign_lock = make_foreign_lock(clock, age=0)
+def test_taken_over_lock_cannot_be_used(lock: StackLock, s3: Any) -> None:
+    foreign_lock = make_foreign_lock(age=0)
     with lock:
         put_lock(s3, foreign_lock)
         with pytest.raises(LockHeld, match="not held any more"):
@@ -214,48 +213,42 @@ def test_deleted_lock_cannot_be_renewed(lock: StackLock, s3: Any) -> None:
     assert get_stored_lock(s3) is None
 
 
-def test_releasing_leaves_a_lock_with_another_etag_alone(lock: StackLock, s3: Any, clock: FakeClock) -> None:
-    foreign_lock = make_foreign_lock(clock, age=0)
+def test_releasing_leaves_a_lock_with_another_etag_alone(lock: StackLock, s3: Any) -> None:
+    foreign_lock = make_foreign_lock(age=0)
     with lock:
         put_lock(s3, foreign_lock)
     assert get_stored_lock(s3) == foreign_lock
 
 
-def test_failed_renewal_keeps_expiry_and_can_be_retried(
-    lock: StackLock, clock: FakeClock, faults: S3FaultInjector
-) -> None:
+def test_failed_renewal_keeps_expiry_and_can_be_retried(lock: StackLock, faults: S3FaultInjector) -> None:
     with lock:
-        clock.now += 20 * MINUTE
+        clock.advance(timedelta(minutes=20), tick=False)
         faults.run_before("PutObject", _raise(READ_TIMEOUT))
         with pytest.raises(StateError, match="no response"):
             lock.renew()
         lock.check(SHOP)
-        clock.now += 11 * MINUTE
+        clock.advance(timedelta(minutes=11), tick=False)
         with pytest.raises(LockHeld):
             lock.check(SHOP)
         lock.renew()
         lock.check(SHOP)
 
 
-def test_lock_survives_lost_renewal_response(
-    lock: StackLock, s3: Any, clock: FakeClock, faults: S3FaultInjector
-) -> None:
+def test_lock_survives_lost_renewal_response(lock: StackLock, s3: Any, faults: S3FaultInjector) -> None:
     with lock:
         faults.lose_response("PutObject", READ_TIMEOUT)
         with pytest.raises(StateError, match="no response"):
             lock.renew()
-        clock.now += 20 * MINUTE
+        clock.advance(timedelta(minutes=20), tick=False)
         lock.renew()
-        clock.now += 20 * MINUTE
+        clock.advance(timedelta(minutes=20), tick=False)
         lock.check(SHOP)
     assert get_stored_lock(s3) is None
 
 
-def test_release_works_after_lost_renewal_response(
-    lock: StackLock, s3: Any, faults: S3FaultInjector, clock: FakeClock
-) -> None:
+def test_release_works_after_lost_renewal_response(lock: StackLock, s3: Any, faults: S3FaultInjector) -> None:
     with lock:
-        clock.now += MINUTE
+        clock.advance(timedelta(minutes=1), tick=False)
         faults.lose_response("PutObject", READ_TIMEOUT)
         with pytest.raises(StateError):
             lock.renew()
@@ -272,11 +265,11 @@ def test_an_interrupted_acquire_leaves_no_lock_behind(
     assert get_stored_lock(s3) is None
 
 
-def test_a_refused_acquire_never_removes_the_holders_lock(lock: StackLock, s3: Any, clock: FakeClock) -> None:
-    put_lock(s3, make_foreign_lock(clock, age=0))
+def test_a_refused_acquire_never_removes_the_holders_lock(lock: StackLock, s3: Any) -> None:
+    put_lock(s3, make_foreign_lock(age=0))
     with pytest.raises(LockHeld), lock:
         pass
-    assert get_stored_lock(s3) == make_foreign_lock(clock, age=0)
+    assert get_stored_lock(s3) == make_foreign_lock(age=0)
 
 
 @pytest.mark.parametrize("error", [ValueError("x"), KeyboardInterrupt(), SystemExit(3)])
@@ -292,7 +285,7 @@ def test_failed_release_warns_without_masking_error(
     with pytest.raises(ValueError, match="the real problem"), lock:
         faults.return_error("DeleteObject", 403, "AccessDenied")
         raise ValueError("the real problem")
-    assert "could not be released; it expires at 2023-11-14T22:43:20Z" in caplog.text
+    assert "could not be released; it expires at 2026-12-31T09:30:00Z" in caplog.text
 
 
 def test_access_denied_is_not_reported_as_lock_held(lock: StackLock, faults: S3FaultInjector) -> None:
@@ -302,16 +295,12 @@ def test_access_denied_is_not_reported_as_lock_held(lock: StackLock, faults: S3F
 
 
 class TestBackgroundRenewal:
-    def make_lock(self, store: StateStore, clock: FakeClock) -> StackLock:
-        return StackLock(
-            store.bucket, key=KEY, ref=SHOP, operation=LockOperation.REVERT, clock=clock, renew_every=0.005
-        )
+    def make_lock(self, store: StateStore) -> StackLock:
+        return StackLock(store.bucket, key=KEY, ref=SHOP, operation=LockOperation.REVERT, renew_every=0.005)
 
-    def test_a_long_run_keeps_its_lock(
-        self, store: StateStore, clock: FakeClock, s3: Any, faults: S3FaultInjector
-    ) -> None:
-        with self.make_lock(store, clock) as lock:
-            clock.now += 40 * MINUTE
+    def test_a_long_run_keeps_its_lock(self, store: StateStore, s3: Any, faults: S3FaultInjector) -> None:
+        with self.make_lock(store) as lock:
+            clock.advance(timedelta(minutes=40), tick=False)
             for _ in range(2):
                 renewed = threading.Event()
                 faults.run_before("PutObject", renewed.set)
@@ -320,7 +309,7 @@ class TestBackgroundRenewal:
         assert get_stored_lock(s3) is None
 
     def test_a_renewal_that_fails_once_is_tried_again(
-        self, store: StateStore, clock: FakeClock, faults: S3FaultInjector, caplog: pytest.LogCaptureFixture
+        self, store: StateStore, faults: S3FaultInjector, caplog: pytest.LogCaptureFixture
     ) -> None:
         again = threading.Event()
 
@@ -328,16 +317,16 @@ class TestBackgroundRenewal:
             faults.run_before("PutObject", again.set)
             raise READ_TIMEOUT
 
-        with self.make_lock(store, clock):
+        with self.make_lock(store):
             faults.run_before("PutObject", fail_and_expect_another)
             assert again.wait(30)
         assert "could not be renewed yet" in caplog.text
 
     def test_a_lost_lock_stops_the_renewal_and_the_next_write(
-        self, store: StateStore, clock: FakeClock, s3: Any, faults: S3FaultInjector
+        self, store: StateStore, s3: Any, faults: S3FaultInjector
     ) -> None:
-        foreign_lock = make_foreign_lock(clock, age=0)
-        with self.make_lock(store, clock) as lock:
+        foreign_lock = make_foreign_lock(age=0)
+        with self.make_lock(store) as lock:
             lock_read = threading.Event()
             faults.run_before("GetObject", lock_read.set)
             # Moto's conditional write is not atomic, so a concurrent renewal could overwrite this lock.
@@ -347,8 +336,8 @@ class TestBackgroundRenewal:
                 lock.check(SHOP)
         assert get_stored_lock(s3) == foreign_lock
 
-    def test_nothing_renews_after_release(self, store: StateStore, clock: FakeClock) -> None:
-        with self.make_lock(store, clock):
+    def test_nothing_renews_after_release(self, store: StateStore) -> None:
+        with self.make_lock(store):
             assert "lock-renewal" in {thread.name for thread in threading.enumerate()}
         assert "lock-renewal" not in {thread.name for thread in threading.enumerate()}
 

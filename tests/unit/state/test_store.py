@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 from typing import Any
 
 import orjson
@@ -14,7 +16,8 @@ from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation, StateStore
 from driftwarden.state.schema import UNKNOWN_REGION
-from tests.support.state.bucket import FakeClock, Put, S3FaultInjector
+from tests.support import clock
+from tests.support.state.bucket import Put, S3FaultInjector
 
 pytestmark = pytest.mark.slow
 
@@ -233,9 +236,7 @@ class TestSaving:
         with store.control.lock(ref, LockOperation.ACCEPT) as lock:
             store.save(state, loaded, {**loaded, **changes}, lock=lock, redactor=Redactor())
 
-    def test_only_the_change_and_the_time_are_written(
-        self, store: StateStore, s3: Any, put: Put, clock: FakeClock
-    ) -> None:
+    def test_only_the_change_and_the_time_are_written(self, store: StateStore, s3: Any, put: Put) -> None:
         before = {
             "version": 8,
             "stackName": "Shop",
@@ -247,7 +248,7 @@ class TestSaving:
         assert read_json(s3, REGIONAL_KEY) == {
             **before,
             "outputs": {"Url": "u"},
-            "lastModified": int(clock.now * 1000),
+            "lastModified": int(time.time() * 1000),
         }
 
     @pytest.mark.parametrize(("version", "written"), [(8, 8), (11, 11)])
@@ -283,7 +284,7 @@ class TestSaving:
         assert list_keys(s3) == []
 
     def test_without_the_stacks_own_lock_nothing_is_written(
-        self, store: StateStore, s3: Any, put: Put, clock: FakeClock
+        self, store: StateStore, s3: Any, put: Put
     ) -> None:
         put(REGIONAL_KEY)
         state, loaded = store.load(SHOP), store.load_document(SHOP)
@@ -298,7 +299,7 @@ class TestSaving:
         ):
             store.save(state, loaded, loaded, lock=other, redactor=Redactor())
         with store.control.lock(SHOP, LockOperation.ACCEPT) as expired:
-            clock.now += 31 * 60
+            clock.advance(timedelta(minutes=31), tick=False)
             with pytest.raises(LockHeld):
                 store.save(state, loaded, loaded, lock=expired, redactor=Redactor())
         assert "lastModified" not in read_json(s3, REGIONAL_KEY)
