@@ -16,9 +16,9 @@ from driftwarden.findings.health.faults import track_faults
 from driftwarden.findings.health.lost_watch import track_lost_watch
 from driftwarden.findings.health.scan_times import record_scan
 from driftwarden.findings.health.withheld import track_withheld_reads
-from driftwarden.findings.model.edits import Edit
 from driftwarden.findings.model.finding import (
     FindingState,
+    Revision,
     TrackedFinding,
 )
 from driftwarden.findings.model.history import FindingHistory
@@ -116,9 +116,9 @@ def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]]
 
 
 def _close_reverted(finding: TrackedFinding, now: str) -> TrackedFinding:
-    """The edit is added here, because the next scan may find the value back."""
+    """The revision is added here, because the next scan may find the value back."""
     state = FindingState.REVERTED
     finding = close_finding(add_end(finding), state, now)
     revisions = finding.revisions
-    edit = Edit(revision=revisions.number, end=state.value, level=finding.level, seen_at=now)
-    return replace(finding, revisions=replace(revisions, edits=(*revisions.edits, edit)))
+    revision = Revision(number=revisions.number, end=state.value, level=finding.level, seen_at=now)
+    return replace(finding, revisions=replace(revisions, recent=(*revisions.recent, revision)))

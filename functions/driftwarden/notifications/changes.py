@@ -12,8 +12,8 @@ from driftwarden.core.finding_status import Certainty
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import format_time, shift_timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model.edits import AuthorState, Edit
-from driftwarden.findings.model.finding import END_REASONS, FindingState, TrackedFinding
+from driftwarden.findings.model.author import AuthorState
+from driftwarden.findings.model.finding import END_REASONS, FindingState, Revision, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import ResourceNames
 from driftwarden.findings.model.sent import SentAlert
@@ -129,7 +129,7 @@ class FindingChanges:
 
 
 class ChangeReader:
-    """Compares the edits of a finding with its last alert on one route.
+    """Compares the revisions of a finding with its last alert on one route.
 
     Args:
         history: The finding's history.
@@ -146,24 +146,26 @@ class ChangeReader:
         self._revisions = finding.revisions
         self._last_alert = sent or _NEVER_SENT
         self._now = now
-        self._unsent = [edit for edit in self._revisions.edits if edit.revision > self._last_alert.revision]
+        self._unsent = [
+            revision for revision in self._revisions.recent if revision.number > self._last_alert.revision
+        ]
 
     @property
     def has_undo_under_rule(self) -> bool:
-        """Whether an unsent edit restored the expected value at a path that a `by` rule covers."""
-        return any(edit.is_undo and edit.rule_roles for edit in self._unsent)
+        """Whether an unsent revision restored the expected value at a path that a `by` rule covers."""
+        return any(revision.is_undo and revision.rule_roles for revision in self._unsent)
 
     def list_still_pending(self) -> tuple[int, ...]:
         """List the revisions that had an alert, and whose author is still pending."""
-        edits = map(self._revisions.find_edit, self._last_alert.pending_revisions)
-        return tuple(edit.revision for edit in edits if edit and edit.is_pending)
+        recent = map(self._revisions.find, self._last_alert.pending_revisions)
+        return tuple(revision.number for revision in recent if revision and revision.is_pending)
 
     def read_unsent(self) -> FindingChanges:
         """Return the changes since the last alert."""
         items = []
         open_level = self._last_alert.level
-        for edit in self._unsent:
-            change = self._describe(edit)
+        for revision in self._unsent:
+            change = self._describe(revision)
             if change.is_end:
                 change = replace(change, is_hidden=open_level is None and not change.breaks_rule)
                 open_level = None
@@ -194,9 +196,9 @@ class ChangeReader:
 
     def read_attributed(self) -> FindingChanges:
         """Return the sent changes from the first whose author was pending. A later one can reset that."""
-        revisions = range(min(self._last_alert.pending_revisions), self._last_alert.revision + 1)
-        edits = [edit for edit in self._revisions.edits if edit.revision in revisions]
-        return self._collect(*map(self._describe, edits))
+        numbers = range(min(self._last_alert.pending_revisions), self._last_alert.revision + 1)
+        recent = [revision for revision in self._revisions.recent if revision.number in numbers]
+        return self._collect(*map(self._describe, recent))
 
     def read_suppression(self) -> FindingChanges:
         """Return the acceptance or rule of a suppressed finding, which has no revisions."""
@@ -213,21 +215,23 @@ class ChangeReader:
 
     def iter_notes(self) -> Iterator[str]:
         """Yield a sentence about each author that an alert would not name otherwise."""
-        values = [edit for edit in self._unsent if edit.live_hash]
-        for edit in self._unsent:
-            if edit.author is None or edit.is_trusted:
+        values = [revision for revision in self._unsent if revision.live_hash]
+        for revision in self._unsent:
+            if revision.author is None or revision.is_trusted:
                 continue
-            time = format_time(edit.seen_at)
-            author = describe_author(_list_names(edit), _get_certainty(edit))
-            if edit.breaks_rule:  # The reader needs to know why the rule did not apply.
-                author = f"its author is {edit.author.description}"
-            if edit.is_undo:
-                if edit.breaks_rule or edit.author.identities:
+            time = format_time(revision.seen_at)
+            author = describe_author(_list_names(revision), _get_certainty(revision))
+            if revision.breaks_rule:  # The reader needs to know why the rule did not apply.
+                author = f"its author is {revision.author.description}"
+            if revision.is_undo:
+                if revision.breaks_rule or revision.author.identities:
                     yield f"The undo was found {time}: {author}."
-            elif edit is not values[-1]:
+            elif revision is not values[-1]:
                 yield f"An earlier value was found {time}: {author}."
-            elif edit.breaks_rule and edit.author.writers:  # Otherwise the entry says why it has no author.
-                yield f"The author of this value is {edit.author.description}."
+            elif (
+                revision.breaks_rule and revision.author.writers
+            ):  # Otherwise the entry says why it has no author.
+                yield f"The author of this value is {revision.author.description}."
 
     def _collect(self, *items: FindingChange) -> FindingChanges:
         finding = self._finding
@@ -241,74 +245,78 @@ class ChangeReader:
             last_alert=self._last_alert,
         )
 
-    def _describe(self, edit: Edit) -> FindingChange:
-        is_in_time = self._now < shift_timestamp(edit.seen_at, MAX_DEFERRAL)
+    def _describe(self, revision: Revision) -> FindingChange:
+        is_in_time = self._now < shift_timestamp(revision.seen_at, MAX_DEFERRAL)
         # A trusted value is still open if its author was confirmed after the rules were applied.
-        is_still_open = self._finding.is_open and edit.revision == self._revisions.number
-        may_be_hidden = (edit.is_trusted and is_still_open) or _may_be_by_rule_role(edit)
-        can_wait = edit.can_wait and is_in_time
-        previous = self._revisions.find_edit(edit.revision - 1)
+        is_still_open = self._finding.is_open and revision.number == self._revisions.number
+        may_be_hidden = (revision.is_trusted and is_still_open) or _may_be_by_rule_role(revision)
+        can_wait = revision.can_wait and is_in_time
+        previous = self._revisions.find(revision.number - 1)
         # The digest takes such an undo without its author, so no later scan would reset the others.
-        is_unattributed_undo = edit.is_undo and edit.is_pending and not can_wait
-        value = edit
-        if previous and not edit.live_hash:  # An end is rated as the value that it ends.
+        is_unattributed_undo = revision.is_undo and revision.is_pending and not can_wait
+        value = revision
+        if previous and not revision.live_hash:  # An end is rated as the value that it ends.
             value = previous
         return FindingChange(
-            revision=edit.revision,
-            action=_get_action(edit),
-            level=edit.level,
-            seen_at=edit.seen_at,
-            summary=sys.intern(self._summarize(edit)),
-            title=sys.intern(self._find_ended_title(edit, value)),
+            revision=revision.number,
+            action=_get_action(revision),
+            level=revision.level,
+            seen_at=revision.seen_at,
+            summary=sys.intern(self._summarize(revision)),
+            title=sys.intern(self._find_ended_title(revision, value)),
             reason=sys.intern(value.reason),
             rule=sys.intern(value.rule),
-            certainty=_get_certainty(edit),
-            identities=_list_identities(edit),
-            tools=_list_tools(edit),
-            overwritten=_list_overwritten(edit),
+            certainty=_get_certainty(revision),
+            identities=_list_identities(revision),
+            tools=_list_tools(revision),
+            overwritten=_list_overwritten(revision),
             previous_identities=_list_value_authors(previous),
-            names=_list_names(edit),
-            is_pending=edit.is_pending,
-            may_have_bystander=edit.author is not None and edit.author.state is AuthorState.PENDING,
-            predates_scans=edit.author is not None and edit.author.predates_scans,
-            is_by_service=_is_by_service(edit),
+            names=_list_names(revision),
+            is_pending=revision.is_pending,
+            may_have_bystander=revision.author is not None and revision.author.state is AuthorState.PENDING,
+            predates_scans=revision.author is not None and revision.author.predates_scans,
+            is_by_service=_is_by_service(revision),
             can_wait=can_wait,
-            is_named_late=self._is_named_late(edit),
-            is_hidden=edit.is_trusted and not is_still_open,
-            breaks_rule=edit.breaks_rule,
+            is_named_late=self._is_named_late(revision),
+            is_hidden=revision.is_trusted and not is_still_open,
+            breaks_rule=revision.breaks_rule,
             awaits_rule=may_be_hidden and is_in_time,
-            resets_authors=is_unattributed_undo or _resets_authors(edit, previous),
+            resets_authors=is_unattributed_undo or _resets_authors(revision, previous),
         )
 
-    def _is_named_late(self, edit: Edit) -> bool:
-        if edit.revision not in self._last_alert.pending_revisions or edit.is_pending:
+    def _is_named_late(self, revision: Revision) -> bool:
+        if revision.number not in self._last_alert.pending_revisions or revision.is_pending:
             return False
-        return edit.was_unnamed and bool(_list_names(edit)) and edit.level.is_at_least(SeverityLevel.HIGH)
+        return (
+            revision.was_unnamed
+            and bool(_list_names(revision))
+            and revision.level.is_at_least(SeverityLevel.HIGH)
+        )
 
-    def _find_ended_title(self, edit: Edit, value: Edit) -> str:
-        """Return the sentence about the `value` that an edit ends, or "" if the edit is no end."""
+    def _find_ended_title(self, revision: Revision, value: Revision) -> str:
+        """Return the sentence about the `value` that a revision ends, or "" if it is no end."""
         finding = self._finding
-        if edit.live_hash:
+        if revision.live_hash:
             return ""
         if value.summary:
             return value.summary
-        if edit.revision == self._revisions.number or value.live_hash == finding.live_hash:
+        if revision.number == self._revisions.number or value.live_hash == finding.live_hash:
             return finding.description
         return summarize_path(finding.type, parse_path(finding.path), value.rule, value.reason)
 
-    def _summarize(self, edit: Edit) -> str:
-        if edit.summary:
-            return edit.summary
+    def _summarize(self, revision: Revision) -> str:
+        if revision.summary:
+            return revision.summary
         finding = self._finding
-        if edit.live_hash == finding.live_hash and finding.is_partly_undone:
+        if revision.live_hash == finding.live_hash and finding.is_partly_undone:
             return f"{PARTLY_UNDONE}: {finding.description}"
-        if edit.live_hash == finding.live_hash:
+        if revision.live_hash == finding.live_hash:
             return finding.description
-        if edit.live_hash:
+        if revision.live_hash:
             return f"{format_property(finding.path)} had another value"
-        if edit.revision == self._revisions.number and finding.end_reason:
+        if revision.number == self._revisions.number and finding.end_reason:
             return finding.end_reason
-        return _END_REASONS.get(edit.end or FindingState.RESOLVED, edit.end)
+        return _END_REASONS.get(revision.end or FindingState.RESOLVED, revision.end)
 
 
 @lru_cache(maxsize=1024)
@@ -317,87 +325,87 @@ def _share(changes: FindingChanges) -> FindingChanges:
     return changes
 
 
-def _get_action(edit: Edit) -> ChangeAction:
-    if edit.live_hash:
+def _get_action(revision: Revision) -> ChangeAction:
+    if revision.live_hash:
         return "set"
-    if edit.is_undo:
+    if revision.is_undo:
         return "undone"
-    return _SUPPRESSING_ACTIONS.get(edit.end, "ended")
+    return _SUPPRESSING_ACTIONS.get(revision.end, "ended")
 
 
-def _get_certainty(edit: Edit) -> Certainty:
+def _get_certainty(revision: Revision) -> Certainty:
     """Return how certain it is that `_list_names` has the author. An earlier writer is among them."""
-    author = edit.author
+    author = revision.author
     if author and author.who and not author.earlier_writers:
         return author.who.certainty
     return "resource only"
 
 
-def _list_names(edit: Edit) -> tuple[str, ...]:
-    if edit.author is None:
+def _list_names(revision: Revision) -> tuple[str, ...]:
+    if revision.author is None:
         return ()
-    return tuple(writer.name for writer in edit.author.identities)
+    return tuple(writer.name for writer in revision.author.identities)
 
 
-def _list_identities(edit: Edit) -> tuple[str, ...]:
+def _list_identities(revision: Revision) -> tuple[str, ...]:
     """A pending author does not count as unknown, because an intruder could hide behind that."""
-    if edit.end:
+    if revision.end:
         return ()
-    author = edit.author
+    author = revision.author
     if author is None:
         return (UNKNOWN_AUTHOR,)
     keys = {writer.key for writer in author.identities if not writer.is_service}
     is_unexplained = author.has_gaps or not author.writers
-    if is_unexplained and not edit.is_pending:
+    if is_unexplained and not revision.is_pending:
         keys.add(UNKNOWN_AUTHOR)
     return tuple(sorted(keys))
 
 
-def _list_tools(edit: Edit) -> tuple[str, ...]:
-    if edit.author is None:
+def _list_tools(revision: Revision) -> tuple[str, ...]:
+    if revision.author is None:
         return ()
-    writers = edit.author.identities
+    writers = revision.author.identities
     return tuple(sorted(writer.key for writer in writers if writer.is_tool and not writer.is_service))
 
 
-def _list_overwritten(edit: Edit) -> tuple[str, ...]:
-    if edit.author is None:
+def _list_overwritten(revision: Revision) -> tuple[str, ...]:
+    if revision.author is None:
         return ()
-    return tuple(sorted(writer.key for writer in edit.author.identities if writer.is_earlier))
+    return tuple(sorted(writer.key for writer in revision.author.identities if writer.is_earlier))
 
 
-def _list_value_authors(edit: Edit | None) -> tuple[str, ...]:
-    if edit is None or not edit.live_hash:
+def _list_value_authors(revision: Revision | None) -> tuple[str, ...]:
+    if revision is None or not revision.live_hash:
         return ()
-    overwritten = _list_overwritten(edit)
-    return tuple(identity for identity in _list_identities(edit) if identity not in overwritten)
+    overwritten = _list_overwritten(revision)
+    return tuple(identity for identity in _list_identities(revision) if identity not in overwritten)
 
 
-def _is_by_service(edit: Edit) -> bool:
+def _is_by_service(revision: Revision) -> bool:
     """An operation on the resource is not enough. Someone else's write may still be missing beside it."""
-    author = edit.author
-    if author is None or author.has_gaps or _list_identities(edit):
+    author = revision.author
+    if author is None or author.has_gaps or _list_identities(revision):
         return False
     return any(
         writer.certainty != "resource only" or writer.is_from_change_event for writer in author.writers
     )
 
 
-def _may_be_by_rule_role(edit: Edit) -> bool:
+def _may_be_by_rule_role(revision: Revision) -> bool:
     """Return whether a later lookup can confirm a rule's role. A write by anyone else rules that out."""
-    if not (edit.can_wait and edit.author and edit.rule_roles):
+    if not (revision.can_wait and revision.author and revision.rule_roles):
         return False
-    return not edit.author.writers or edit.author.role in edit.rule_roles
+    return not revision.author.writers or revision.author.role in revision.rule_roles
 
 
-def _resets_authors(edit: Edit, previous: Edit | None) -> bool:
+def _resets_authors(revision: Revision, previous: Revision | None) -> bool:
     """Return whether it is a revert, another author's undo, or another author's overwrite at high."""
-    if edit.end == FindingState.REVERTED:
+    if revision.end == FindingState.REVERTED:
         return True
     if previous is None or not previous.live_hash:
         return False
-    is_high = any(item.level.is_at_least(SeverityLevel.HIGH) for item in (edit, previous))
+    is_high = any(item.level.is_at_least(SeverityLevel.HIGH) for item in (revision, previous))
     before = _list_identities(previous)
-    after = _list_identities(edit)
-    has_other_author = before != after or _list_overwritten(previous) != _list_overwritten(edit)
-    return (edit.is_undo or is_high) and bool(before and after) and has_other_author
+    after = _list_identities(revision)
+    has_other_author = before != after or _list_overwritten(previous) != _list_overwritten(revision)
+    return (revision.is_undo or is_high) and bool(before and after) and has_other_author

@@ -279,5 +279,5 @@ def _was_replaced_by_ignored_value(finding: TrackedFinding, sent: SentAlert) -> 
     """
     if finding.state is not FindingState.OVERWRITTEN or finding.revisions.number != sent.revision + 2:
         return False
-    edit = finding.revisions.find_edit(sent.revision + 1)
-    return edit is not None and edit.is_trusted
+    revision = finding.revisions.find(sent.revision + 1)
+    return revision is not None and revision.is_trusted

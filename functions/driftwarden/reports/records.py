@@ -24,6 +24,8 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import Path, Severity, StateOrigin
 
+JSON_KEY: Final = "json_key"
+"""In a field's metadata: its stored key, if that is not its name in camelCase."""
 _ALIASES: Final = {"resource_type": "type"}
 _NOT_STORED: Final = {
     Finding: {"evidence"},
@@ -110,7 +112,7 @@ def _list_fields(cls: Any) -> list[_StoredField]:
     for item in fields(cls):
         if item.name in _NOT_STORED.get(cls, ()):
             continue
-        key = _ALIASES.get(item.name) or to_camel(item.name)
+        key = item.metadata.get(JSON_KEY) or _ALIASES.get(item.name) or to_camel(item.name)
         default = _OMITTED_VALUES.get(cls, {}).get(item.name, item.default)
         is_required = default is MISSING and item.default_factory is MISSING
         stored.append(_StoredField(item.name, key, default, is_required))

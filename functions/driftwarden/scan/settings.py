@@ -10,7 +10,7 @@ from driftwarden.core.findings import DriftPolicy, Finding, UndeclaredMode
 from driftwarden.core.model import StackState
 from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 

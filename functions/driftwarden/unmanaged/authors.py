@@ -8,7 +8,7 @@ from datetime import timedelta
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.unmanaged import UNMANAGED_PATH
-from driftwarden.findings.model.edits import Author, AuthorState
+from driftwarden.findings.model.author import Author, AuthorState
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.unmanaged.rating import Resources
 from driftwarden.unmanaged.watchlist import UnmanagedResource

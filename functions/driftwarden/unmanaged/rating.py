@@ -26,7 +26,7 @@ from driftwarden.core.model import (
     StateOrigin,
 )
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
-from driftwarden.findings.model.edits import CLOUDFORMATION_TOOL, SDK_TOOL
+from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, SDK_TOOL
 from driftwarden.findings.model.finding import FindingEnd, FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.rating import DifferenceRater

@@ -13,7 +13,7 @@ from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.unmanaged import MAX_RETRY_TIME
-from driftwarden.findings.model.edits import Writer
+from driftwarden.findings.model.author import Writer
 from driftwarden.findings.model.facts import FactRecord
 from driftwarden.findings.storage.store import StoredRecord, locate_record
 from driftwarden.reports.records import Record

@@ -10,7 +10,7 @@ from typing import Any, Final
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import (

@@ -14,7 +14,7 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.rules.rule_file import parse_rules
-from driftwarden.findings.authors.recording import MAX_EDITS
+from driftwarden.findings.authors.recording import MAX_REVISIONS
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import MemoryFleet
@@ -138,7 +138,7 @@ class TestKnownTool:
         assert shop.scan() + shop.run() + shop.run(25 * 60) == ""
 
     def test_release_before_every_run_is_quiet_and_hides_no_other_writer(self, shop: Shop) -> None:
-        for number in range(MAX_EDITS + 2):
+        for number in range(MAX_REVISIONS + 2):
             shop.set_variable(f"build-{number}")
             assert shop.run(57) == ""
         shop.set_variable("backdoor", "Intruder", late=15)

@@ -13,7 +13,7 @@ import jsonschema
 import pytest
 
 from driftwarden.findings.log import event
-from driftwarden.findings.model.edits import Author, AuthorState, Writer
+from driftwarden.findings.model.author import Author, AuthorState, Writer
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from scripts.generate.json_schemas import render_schema
 from tests.support.cli.runner import invoke_cli_without_capsys

@@ -11,7 +11,7 @@ from typing import Any, cast
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event

@@ -14,7 +14,7 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
-from driftwarden.findings.model.edits import Author, AuthorState
+from driftwarden.findings.model.author import Author, AuthorState
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import (

@@ -16,7 +16,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import Severity, SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.findings.lifecycle import apply_scan
-from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState
+from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState
 from driftwarden.findings.model.facts import FactRecord, Problem
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence

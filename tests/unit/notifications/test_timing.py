@@ -11,9 +11,9 @@ import pytest
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.authors.recording import MAX_EDITS
-from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState, Edit, Writer
-from driftwarden.findings.model.finding import FindingState
+from driftwarden.findings.authors.recording import MAX_REVISIONS
+from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, Writer
+from driftwarden.findings.model.finding import FindingState, Revision
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentRecord
 from driftwarden.findings.tracking.revisions import add_end, add_value
@@ -40,53 +40,53 @@ from tests.support.notifications.builders import (
 MEDIUM = SeverityLevel.MEDIUM
 
 
-def edit(*roles: str, level: SeverityLevel = MEDIUM, **fields: Any) -> Edit:
+def edit(*roles: str, level: SeverityLevel = MEDIUM, **fields: Any) -> Revision:
     writers = tuple(Writer(key=role, person="job", role=role, is_tool=True) for role in roles)
     author = Author(state=AuthorState.UNCONFIRMED, identities=writers, **fields)
     if len(roles) == 1 and not fields:
         author = replace(author, state=AuthorState.CONFIRMED, role=roles[0])
-    return Edit(revision=0, live_hash="1", level=level, seen_at=NOW, author=author)
+    return Revision(number=0, live_hash="1", level=level, seen_at=NOW, author=author)
 
 
-def undo(step: Edit) -> Edit:
+def undo(step: Revision) -> Revision:
     return replace(step, live_hash="")
 
 
-def high(step: Edit) -> Edit:
+def high(step: Revision) -> Revision:
     return replace(step, level=HIGH)
 
 
-def late(step: Edit, *, can_wait: bool = True) -> Edit:
+def late(step: Revision, *, can_wait: bool = True) -> Revision:
     assert step.author
     author = replace(step.author, state=AuthorState.PENDING)
     return replace(step, author=author, is_pending=True, can_wait=can_wait)
 
 
-def ruled(step: Edit) -> Edit:
+def ruled(step: Revision) -> Revision:
     return replace(step, rule_roles=("Tool",))
 
 
-def by_service(**fields: Any) -> Edit:
+def by_service(**fields: Any) -> Revision:
     fields = {"certainty": "exact", **fields}
     writer = Writer(key="service/fsx", person="fsx", is_service=True, **fields)
     return replace(edit(), author=Author(state=AuthorState.UNCONFIRMED, identities=(writer,)))
 
 
-def with_service(step: Edit) -> Edit:
+def with_service(step: Revision) -> Revision:
     assert step.author
     assert SERVICE.author
     identities = (*SERVICE.author.identities, *step.author.identities)
     return replace(step, author=replace(step.author, identities=identities))
 
 
-def with_person(step: Edit) -> Edit:
+def with_person(step: Revision) -> Revision:
     assert step.author
     identities = (*step.author.identities, Writer(key="Admin/ana", person="ana", role="Admin"))
     return replace(step, author=Author(state=AuthorState.UNCONFIRMED, identities=identities))
 
 
-def end(state: str) -> Edit:
-    return Edit(revision=0, end=state, level=MEDIUM, seen_at=NOW)
+def end(state: str) -> Revision:
+    return Revision(number=0, end=state, level=MEDIUM, seen_at=NOW)
 
 
 TOOL = edit("Tool")
@@ -117,28 +117,30 @@ class Sender:
             self.situation, now=shift_timestamp(self.situation.now, timedelta(**duration))
         )
 
-    def add(self, step: Edit, stack: StackId = A, **fields: Any) -> None:
+    def add(self, step: Revision, stack: StackId = A, **fields: Any) -> None:
         self.wait(minutes=10)
         finding = change_finding(self.histories[stack].findings[0], level=step.level, **fields)
         number = finding.revisions.number + 1
-        step = replace(step, revision=number, seen_at=self.situation.now)
+        step = replace(step, number=number, seen_at=self.situation.now)
         if step.live_hash:
             step = replace(step, live_hash=str(number))
             finding = replace(finding, state=FindingState.CHANGED, live_hash=step.live_hash)
             finding = add_value(finding, finding)
         else:
             finding = add_end(replace(finding, state=FindingState(step.end or "resolved")))
-        edits = (*finding.revisions.edits, step)[-MAX_EDITS:]
-        self.change(stack, findings=[replace(finding, revisions=replace(finding.revisions, edits=edits))])
+        recent = (*finding.revisions.recent, step)[-MAX_REVISIONS:]
+        self.change(stack, findings=[replace(finding, revisions=replace(finding.revisions, recent=recent))])
 
-    def confirm(self, revision: int, step: Edit) -> None:
+    def confirm(self, revision: int, step: Revision) -> None:
         """Give a pending edit of stack A its final author."""
         (finding,) = self.histories[A].findings
-        edits = list(finding.revisions.edits)
-        edits[revision - 1] = replace(
-            edits[revision - 1], author=step.author, is_pending=False, can_wait=False
+        recent = list(finding.revisions.recent)
+        recent[revision - 1] = replace(
+            recent[revision - 1], author=step.author, is_pending=False, can_wait=False
         )
-        self.change(A, findings=[replace(finding, revisions=replace(finding.revisions, edits=tuple(edits)))])
+        self.change(
+            A, findings=[replace(finding, revisions=replace(finding.revisions, recent=tuple(recent)))]
+        )
 
     def change(self, stack: StackId, **fields: Any) -> None:
         self.histories[stack] = self.histories[stack].model_copy(update=fields)
@@ -161,7 +163,7 @@ class Sender:
             ["alert"] * len(alerted) + ["digest"] * len(decision.deferred) + ["wait"] * len(decision.held)
         )
 
-    def scan(self, *steps: Edit, stack: StackId = A, **fields: Any) -> str:
+    def scan(self, *steps: Revision, stack: StackId = A, **fields: Any) -> str:
         outcomes = []
         for step in steps:
             self.add(step, stack, **fields)
@@ -247,7 +249,7 @@ SEQUENCES = {
 
 @pytest.mark.parametrize("fleet", ["", "all"])
 @pytest.mark.parametrize(("steps", "outcomes"), SEQUENCES.values(), ids=SEQUENCES)
-def test_sequence(steps: list[Edit], outcomes: str, fleet: str) -> None:
+def test_sequence(steps: list[Revision], outcomes: str, fleet: str) -> None:
     assert Sender(fleet=fleet).scan(*steps) == outcomes
 
 
@@ -260,7 +262,7 @@ def test_sequence(steps: list[Edit], outcomes: str, fleet: str) -> None:
         (CRITICAL, [ruled(OTHER), EXPOSURE], "alert alert"),
     ],
 )
-def test_digest_below(level: SeverityLevel, steps: list[Edit], outcomes: str) -> None:
+def test_digest_below(level: SeverityLevel, steps: list[Revision], outcomes: str) -> None:
     assert Sender(settings=AlertSettings(digest_below=level)).scan(*steps) == outcomes
 
 
@@ -309,7 +311,7 @@ def test_oldest_author_is_forgotten_when_the_record_is_full(monkeypatch: pytest.
 
 
 @pytest.mark.parametrize("step", [PERSON, UNKNOWN, late(UNKNOWN)])
-def test_person_that_an_earlier_release_stored_is_not_known(step: Edit) -> None:
+def test_person_that_an_earlier_release_stored_is_not_known(step: Revision) -> None:
     sender = Sender()
     sender.scan(TOOL)
     (scope,) = sender.sent.known_authors
@@ -334,7 +336,7 @@ def test_person_that_an_earlier_release_stored_is_not_known(step: Edit) -> None:
     ],
 )
 def test_only_the_first_alert_about_a_tool_announces_the_digest(
-    steps: list[Edit], situation: dict[str, Any], tools: tuple[str, ...]
+    steps: list[Revision], situation: dict[str, Any], tools: tuple[str, ...]
 ) -> None:
     sender = Sender(**situation)
     sender.scan(*steps[:-1])
@@ -352,7 +354,7 @@ def test_digest_makes_no_author_known() -> None:
 
 
 @pytest.mark.parametrize("first", [TOOL, late(TOOL)])
-def test_inventory_is_immediate_and_makes_no_author_known(first: Edit) -> None:
+def test_inventory_is_immediate_and_makes_no_author_known(first: Revision) -> None:
     sender = Sender(fleet="all", initial_stacks={A}, settings=AlertSettings(digest_below=HIGH))
     assert sender.scan(first, is_initial=True) == "alert"
     sender.confirm(1, TOOL)
@@ -378,7 +380,7 @@ def test_inventory_is_immediate_and_makes_no_author_known(first: Edit) -> None:
     ],
 )
 def test_same_author_in_another_stack(
-    step: Edit, first: dict[str, Any], second: dict[str, Any], outcome: str
+    step: Revision, first: dict[str, Any], second: dict[str, Any], outcome: str
 ) -> None:
     sender = Sender(fleet="all")
     sender.scan(step, **first)
@@ -396,7 +398,7 @@ def test_same_author_in_another_stack(
     ],
 )
 def test_edit_in_another_stack_waits_only_if_a_tool_may_have_made_both(
-    first: Edit, second: Edit, outcome: str
+    first: Revision, second: Revision, outcome: str
 ) -> None:
     sender = Sender()
     assert [sender.scan(first), sender.scan(second, stack=B)] == ["alert", outcome]
@@ -436,9 +438,9 @@ def test_route_that_missed_the_first_alert_gets_it_later(route: Route) -> None:
 
 
 @pytest.mark.parametrize(
-    "unsent", [[OTHER], [REVERT], [OTHER, *[TOOL] * MAX_EDITS]], ids=["new author", "revert", "too many"]
+    "unsent", [[OTHER], [REVERT], [OTHER, *[TOOL] * MAX_REVISIONS]], ids=["new author", "revert", "too many"]
 )
-def test_known_authors_value_hides_no_unsent_change(unsent: list[Edit]) -> None:
+def test_known_authors_value_hides_no_unsent_change(unsent: list[Revision]) -> None:
     sender = Sender()
     sender.scan(TOOL, DEPLOY, TOOL)
     for step in unsent:
@@ -447,7 +449,7 @@ def test_known_authors_value_hides_no_unsent_change(unsent: list[Edit]) -> None:
 
 
 @pytest.mark.parametrize(("author", "outcome"), [(TOOL, "digest"), (OTHER, "alert"), (UNKNOWN, "alert")])
-def test_waiting_edit_is_judged_by_its_final_author(author: Edit, outcome: str) -> None:
+def test_waiting_edit_is_judged_by_its_final_author(author: Revision, outcome: str) -> None:
     sender = Sender()
     sender.scan(TOOL, late(UNKNOWN))
     sender.confirm(2, author)
@@ -455,7 +457,7 @@ def test_waiting_edit_is_judged_by_its_final_author(author: Edit, outcome: str) 
 
 
 @pytest.mark.parametrize("step", [late(TOOL), ruled(late(TOOL))])
-def test_wait_ends_after_an_hour(step: Edit) -> None:
+def test_wait_ends_after_an_hour(step: Revision) -> None:
     sender = Sender()
     sender.scan(TOOL, step)
     sender.wait(hours=1)
@@ -470,7 +472,7 @@ def test_pending_edit_does_not_hold_the_one_before_it() -> None:
 
 
 @pytest.mark.parametrize(("ending", "outcome"), [(DEPLOY, "digest"), (REVERT, "alert")])
-def test_author_is_learned_after_its_alert_unless_reverted(ending: Edit, outcome: str) -> None:
+def test_author_is_learned_after_its_alert_unless_reverted(ending: Revision, outcome: str) -> None:
     sender = Sender()
     sender.scan(late(UNKNOWN), ending)
     sender.confirm(1, TOOL)
@@ -487,7 +489,7 @@ def test_author_is_learned_after_its_alert_unless_reverted(ending: Edit, outcome
     ],
 )
 def test_waiting_undo_is_judged_by_its_final_author(
-    level: SeverityLevel, author: Edit, outcomes: list[str]
+    level: SeverityLevel, author: Revision, outcomes: list[str]
 ) -> None:
     sender = Sender()
     step = replace(TOOL, level=level)
@@ -514,7 +516,7 @@ def test_change_in_a_deleted_stack_waits_for_no_author() -> None:
     assert sender.scan(late(UNKNOWN)) == "alert+digest"
 
 
-def read_last_change(*steps: Edit) -> FindingChange:
+def read_last_change(*steps: Revision) -> FindingChange:
     """Return the last of several changes, of which none was sent."""
     sender = Sender()
     for step in steps:
@@ -528,7 +530,7 @@ def read_last_change(*steps: Edit) -> FindingChange:
     [(TOOL, False), (replace(ruled(TOOL), trusted_roles=("Tool",)), True), (ruled(late(UNKNOWN)), True)],
     ids=["unsent", "hidden by a rule", "waits for a rule"],
 )
-def test_end_is_hidden_only_with_its_value(value: Edit, *, is_hidden: bool) -> None:
+def test_end_is_hidden_only_with_its_value(value: Revision, *, is_hidden: bool) -> None:
     assert read_last_change(value, DEPLOY).is_hidden is is_hidden
 
 
@@ -537,6 +539,6 @@ def test_end_is_hidden_only_with_its_value(value: Edit, *, is_hidden: bool) -> N
     [(TOOL, OTHER, True), (TOOL, TOOL, False), (TOOL, late(UNKNOWN), False), (late(UNKNOWN), TOOL, False)],
 )
 def test_undo_resets_the_authors_only_if_both_are_found_and_differ(
-    first: Edit, second: Edit, *, resets: bool
+    first: Revision, second: Revision, *, resets: bool
 ) -> None:
     assert read_last_change(first, undo(second)).resets_authors is resets

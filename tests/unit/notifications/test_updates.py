@@ -8,9 +8,15 @@ from typing import Final
 
 import pytest
 
-from driftwarden.findings.model.edits import Author, AuthorState, Edit
+from driftwarden.findings.model.author import Author, AuthorState
 from driftwarden.findings.model.facts import AccountRecord, FactRecord
-from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import (
+    COVERAGE_GAP_ID,
+    SCAN_FAILURE_ID,
+    FindingState,
+    Revision,
+    TrackedFinding,
+)
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Route, Update
@@ -193,9 +199,9 @@ PENDING: Final = Author(state=AuthorState.PENDING)
 def make_edited(*authors: Author, state: FindingState = FindingState.OVERWRITTEN) -> TrackedFinding:
     """Return a finding that had one value for each author. A rule ignores the values of role Tool."""
     finding = make_finding(*[HIGH] * len(authors), state=state, end_note="a rule hides it")
-    edits = tuple(
-        Edit(
-            revision=number,
+    recent = tuple(
+        Revision(
+            number=number,
             live_hash=str(number),
             level=HIGH,
             seen_at=NOW,
@@ -208,8 +214,8 @@ def make_edited(*authors: Author, state: FindingState = FindingState.OVERWRITTEN
         for number, author in enumerate(authors, 1)
     )
     if not finding.is_open:
-        edits += (Edit(revision=len(authors) + 1, end=state.value, level=HIGH, seen_at=NOW),)
-    return replace(finding, revisions=replace(finding.revisions, edits=edits))
+        recent += (Revision(number=len(authors) + 1, end=state.value, level=HIGH, seen_at=NOW),)
+    return replace(finding, revisions=replace(finding.revisions, recent=recent))
 
 
 EDITS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
@@ -251,8 +257,8 @@ def test_edits(finding: TrackedFinding, alert: SentAlert | None, expected: str) 
 
 def test_no_author_stops_a_page() -> None:
     finding = make_finding(CRITICAL)
-    edits = make_edited(BY_TOOL, state=FindingState.NEW).revisions.edits
-    history = make_history(replace(finding, revisions=replace(finding.revisions, edits=edits)))
+    recent = make_edited(BY_TOOL, state=FindingState.NEW).revisions.recent
+    history = make_history(replace(finding, revisions=replace(finding.revisions, recent=recent)))
     situation = Situation(now=NOW, routes=(Route.URGENT,))
     (page,) = decide(list_updates(history, NOW), SentRecord(), situation).messages
     assert [format_change(update) for update in page.updates] == ["new"]

@@ -59,7 +59,7 @@ def test_only_verified_reverts_close_findings(
     monkeypatch: pytest.MonkeyPatch, fields: Any, in_sync: set[str], open_findings: Any, is_marked: bool
 ) -> None:
     marked: list[Any] = []
-    stored = Mock(record=Mock(open_findings=open_findings, scanner=""), update=lambda change: change(None))
+    stored = Mock(content=Mock(open_findings=open_findings, scanner=""), update=lambda change: change(None))
     monkeypatch.setattr(outcomes, "list_in_sync", lambda _: in_sync)
     monkeypatch.setattr(outcomes, "load_history", lambda *_: stored)
     monkeypatch.setattr(outcomes, "mark_reverted", lambda _, paths, __: marked.append(paths))

@@ -7,7 +7,7 @@ from dataclasses import replace
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import Severity
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
 from driftwarden.reports.description import FindingDetails, to_sentence
 

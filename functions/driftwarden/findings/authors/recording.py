@@ -14,15 +14,15 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import Path, SeverityLevel, SourceKind
 from driftwarden.findings.authors.waiting import can_wait_for_author, is_record_late
-from driftwarden.findings.model.edits import CLOUDFORMATION_TOOL, Author, AuthorState, Edit
-from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, Author, AuthorState
+from driftwarden.findings.model.finding import FindingState, Revision, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.findings.tracking.revisions import add_end, add_value
 
-MAX_EDITS: Final = 10
+MAX_REVISIONS: Final = 10
 _LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="this scan does not look up authors")
 
 
@@ -42,7 +42,7 @@ class AuthorSource(Protocol):
 def track_authors(
     before: FindingHistory, after: FindingHistory, evidence: ScanEvidence, event_history: AuthorSource | None
 ) -> FindingHistory:
-    """Return the history `after` a scan, with an edit for each new revision, and with current authors.
+    """Return the history `after` a scan, with each new `Revision`, and with current authors.
 
     Args:
         before: The history before the scan.
@@ -51,7 +51,7 @@ def track_authors(
         event_history: None if the scan failed, or may not read event history.
     """
     tracker = _AuthorTracker(before, evidence, event_history)
-    findings = [tracker.update_author_and_edits(finding) for finding in after.findings]
+    findings = [tracker.update_author_and_revisions(finding) for finding in after.findings]
     suppressed = [tracker.update_author(finding) for finding in after.suppressed]
     return after.model_copy(update={"findings": findings, "suppressed": suppressed})
 
@@ -68,22 +68,24 @@ class _AuthorTracker:
         self._summaries = {(f.revisions.id, f.live_hash): f.value.summary for f in before.open_findings}
         self._reported = {self._document.get_key(finding): finding for finding in self._document.findings}
 
-    def update_author_and_edits(self, finding: TrackedFinding) -> TrackedFinding:
-        """Return an open or closed finding with its author and edits."""
+    def update_author_and_revisions(self, finding: TrackedFinding) -> TrackedFinding:
+        """Return an open or closed finding with its author and recent revisions."""
         if finding.is_open:
             finding = self.update_author(finding)
         else:
             finding = self._confirm_edit_during_deploy(finding)
-        edits = [self._refresh_edit(finding, edit) for edit in finding.revisions.edits]
-        edits = [replace(edit, summary=self._find_past_summary(finding, edit)) for edit in edits]
-        is_recorded = finding.revisions.find_edit(finding.revisions.number) is not None
+        recent = [self._refresh_revision(finding, revision) for revision in finding.revisions.recent]
+        recent = [
+            replace(revision, summary=self._find_past_summary(finding, revision)) for revision in recent
+        ]
+        is_recorded = finding.revisions.find(finding.revisions.number) is not None
         if not is_recorded:
-            created = self._create_edit(finding, edits)
+            created = self._create_revision(finding, recent)
             if created:
-                edits.append(created)
+                recent.append(created)
 
-        kept = tuple(self._update_wait(finding, edit) for edit in edits[-MAX_EDITS:])
-        return replace(finding, revisions=replace(finding.revisions, edits=kept))
+        kept = tuple(self._update_wait(finding, revision) for revision in recent[-MAX_REVISIONS:])
+        return replace(finding, revisions=replace(finding.revisions, recent=kept))
 
     def update_author(self, finding: TrackedFinding) -> TrackedFinding:
         """Return an open or suppressed finding with the author of its live value."""
@@ -123,8 +125,8 @@ class _AuthorTracker:
 
         finding = add_value(finding, finding)
         revisions = finding.revisions
-        edit = Edit(
-            revision=revisions.number,
+        revision = Revision(
+            number=revisions.number,
             live_hash=finding.live_hash,
             level=finding.level,
             rule=finding.assessment.rule,
@@ -133,7 +135,7 @@ class _AuthorTracker:
             author=author,
             rule_roles=roles,
         )
-        return add_end(replace(finding, revisions=replace(revisions, edits=(*revisions.edits, edit))))
+        return add_end(replace(finding, revisions=replace(revisions, recent=(*revisions.recent, revision))))
 
     def _has_late_writer(self, finding: TrackedFinding, author: Author) -> bool:
         """Return whether a late record has withdrawn a confirmation, or added to a digest's author."""
@@ -155,51 +157,53 @@ class _AuthorTracker:
         is_critical = reported.severity.highest_level is SeverityLevel.CRITICAL
         return finding.is_open and (is_critical or not self._document.during_deployment)
 
-    def _find_past_summary(self, finding: TrackedFinding, edit: Edit) -> str:
+    def _find_past_summary(self, finding: TrackedFinding, revision: Revision) -> str:
         """Return what the digest says about a value that came and went while it waited, or ""."""
         sent = self._before.sent.alerts.get(finding.revisions.id)
-        is_sent = sent is not None and edit.revision <= sent.revision
-        is_live = finding.is_open and edit.live_hash == finding.live_hash
-        summary = edit.summary or self._summaries.get((finding.revisions.id, edit.live_hash), "")
-        if not summary or is_sent or is_live or self._may_have_become_secret(finding, edit):
+        is_sent = sent is not None and revision.number <= sent.revision
+        is_live = finding.is_open and revision.live_hash == finding.live_hash
+        summary = revision.summary or self._summaries.get((finding.revisions.id, revision.live_hash), "")
+        if not summary or is_sent or is_live or self._may_have_become_secret(finding, revision):
             return ""
         return self._evidence.inputs.redactor.sanitize_text(summary)
 
-    def _may_have_become_secret(self, finding: TrackedFinding, edit: Edit) -> bool:
+    def _may_have_become_secret(self, finding: TrackedFinding, revision: Revision) -> bool:
         """Return whether a deploy may have followed an edit, because that can make its values secrets."""
         if not finding.is_open and finding.state is not FindingState.RESOLVED:
             return True
         state = self._document.state
         if state is None or not state.last_modified or self._document.during_deployment:
             return True
-        return parse_timestamp(state.last_modified) >= parse_timestamp(edit.seen_at)
+        return parse_timestamp(state.last_modified) >= parse_timestamp(revision.seen_at)
 
-    def _update_wait(self, finding: TrackedFinding, edit: Edit) -> Edit:
+    def _update_wait(self, finding: TrackedFinding, revision: Revision) -> Revision:
         """Set `is_pending` and `can_wait`. A deletion or a critical edit does not wait."""
-        is_urgent = finding.kind is Kind.DELETED or edit.level is SeverityLevel.CRITICAL
-        can_wait = not is_urgent and can_wait_for_author(edit, self._before, self._evidence)
-        is_pending = can_wait or is_record_late(edit, self._document.finished_at)
+        is_urgent = finding.kind is Kind.DELETED or revision.level is SeverityLevel.CRITICAL
+        can_wait = not is_urgent and can_wait_for_author(revision, self._before, self._evidence)
+        is_pending = can_wait or is_record_late(revision, self._document.finished_at)
         if self._event_history is None or self._document.destroyed:
-            is_pending = edit.is_pending  # Only a lookup can show that the author is unknown.
-        if is_pending and edit.author and not edit.author.writers:
-            edit = replace(edit, was_unnamed=True)
-        return replace(edit, can_wait=can_wait, is_pending=is_pending)
+            is_pending = revision.is_pending  # Only a lookup can show that the author is unknown.
+        if is_pending and revision.author and not revision.author.writers:
+            revision = replace(revision, was_unnamed=True)
+        return replace(revision, can_wait=can_wait, is_pending=is_pending)
 
-    def _create_edit(self, finding: TrackedFinding, earlier: list[Edit]) -> Edit | None:
-        """Return the edit of the last revision, if that is the live value or an end that this scan found."""
+    def _create_revision(self, finding: TrackedFinding, earlier: list[Revision]) -> Revision | None:
+        """Return the last revision, if that is the live value or an end that this scan found."""
         revisions = finding.revisions
-        edit = Edit(revision=revisions.number, level=finding.level, seen_at=finding.timeline.since)
+        revision = Revision(number=revisions.number, level=finding.level, seen_at=finding.timeline.since)
         if _has_value_of_last_revision(finding):
-            return self._describe_live_value(finding, edit)
+            return self._describe_live_value(finding, revision)
         is_known = not revisions.number or (revisions.id, revisions.number) in self._known_revisions
         if is_known or finding.is_open or revisions.current:
             return None
 
         if earlier and earlier[-1].live_hash:
-            edit = replace(edit, level=earlier[-1].level)
+            revision = replace(revision, level=earlier[-1].level)
         if finding.state is not FindingState.RESOLVED or finding.closure.end_note:
-            return replace(edit, end=finding.state.value)
-        return replace(edit, author=self._find_undo_author(finding), rule_roles=finding.assessment.rule_roles)
+            return replace(revision, end=finding.state.value)
+        return replace(
+            revision, author=self._find_undo_author(finding), rule_roles=finding.assessment.rule_roles
+        )
 
     def _find_undo_author(self, finding: TrackedFinding) -> Author | None:
         """Return who restored the expected value."""
@@ -210,44 +214,44 @@ class _AuthorTracker:
             finding.logical_id, parse_path(finding.path), observation.expected
         )
 
-    def _refresh_edit(self, finding: TrackedFinding, edit: Edit) -> Edit:
-        """Return a stored edit with what is now known about its author."""
-        is_latest = edit.revision == finding.revisions.number
+    def _refresh_revision(self, finding: TrackedFinding, revision: Revision) -> Revision:
+        """Return a stored revision with what is now known about its author."""
+        is_latest = revision.number == finding.revisions.number
         if is_latest and _has_value_of_last_revision(finding):
-            return self._describe_live_value(finding, edit)
-        if self._event_history is None or edit.author is None:
-            return edit
-        last_seen = edit.seen_at
-        if self._is_still_live(finding, edit):
+            return self._describe_live_value(finding, revision)
+        if self._event_history is None or revision.author is None:
+            return revision
+        last_seen = revision.seen_at
+        if self._is_still_live(finding, revision):
             last_seen = self._document.started_at
         author = self._event_history.refresh(
-            finding.logical_id, parse_path(finding.path), edit.author, last_seen
+            finding.logical_id, parse_path(finding.path), revision.author, last_seen
         )
-        return replace(edit, author=author)
+        return replace(revision, author=author)
 
-    def _describe_live_value(self, finding: TrackedFinding, edit: Edit) -> Edit:
-        """Return the edit of an open finding's value with what this scan knows. Rules can have changed."""
-        edit = replace(edit, live_hash=finding.live_hash, author=finding.attribution.author)
-        edit = replace(edit, rule=finding.assessment.rule, reason=finding.assessment.reason)
+    def _describe_live_value(self, finding: TrackedFinding, revision: Revision) -> Revision:
+        """Return the revision of an open finding's value with what this scan knows. Rules can have changed."""
+        revision = replace(revision, live_hash=finding.live_hash, author=finding.attribution.author)
+        revision = replace(revision, rule=finding.assessment.rule, reason=finding.assessment.reason)
         if reported := self._reported.get(finding.key):
-            edit = replace(
-                edit,
+            revision = replace(
+                revision,
                 level=reported.severity.highest_level,
                 trusted_roles=reported.trusted_roles,
                 rule_roles=reported.rule_roles,
             )
-        if edit.rule_roles and edit.author is None:
-            edit = replace(edit, author=_LOOKUP_DISABLED)
-        return edit
+        if revision.rule_roles and revision.author is None:
+            revision = replace(revision, author=_LOOKUP_DISABLED)
+        return revision
 
-    def _is_still_live(self, finding: TrackedFinding, edit: Edit) -> bool:
-        """Return whether the scan still shows an edit of a closed finding: an undo, or a hidden value."""
-        with_author = [item for item in finding.revisions.edits if not item.end]
-        if finding.is_open or edit is not with_author[-1]:
+    def _is_still_live(self, finding: TrackedFinding, revision: Revision) -> bool:
+        """Return whether the scan still shows a revision of a closed finding: an undo, or a hidden value."""
+        with_author = [item for item in finding.revisions.recent if not item.end]
+        if finding.is_open or revision is not with_author[-1]:
             return False
         if reported := self._reported.get(finding.key):
-            return identify_value(reported) == edit.live_hash
-        return edit.is_undo and self._document.covers(finding.logical_id)
+            return identify_value(reported) == revision.live_hash
+        return revision.is_undo and self._document.covers(finding.logical_id)
 
 
 def _has_value_of_last_revision(finding: TrackedFinding) -> bool:
@@ -262,8 +266,10 @@ def _was_undone_without_revision(finding: TrackedFinding) -> bool:
         return False
     if finding.state not in (FindingState.RESOLVED, FindingState.OVERWRITTEN):
         return False
-    edits = [edit for edit in finding.revisions.edits if edit.seen_at >= finding.timeline.first_seen]
-    return all(edit.live_hash != finding.live_hash for edit in edits)
+    recent = [
+        revision for revision in finding.revisions.recent if revision.seen_at >= finding.timeline.first_seen
+    ]
+    return all(revision.live_hash != finding.live_hash for revision in recent)
 
 
 def _may_have_been_quiet(finding: TrackedFinding) -> bool:

@@ -10,8 +10,7 @@ from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.model.edits import Edit
-from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, Revision, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.findings.tracking.revisions import MAX_DEFERRAL
@@ -20,16 +19,16 @@ _HOURLY_INTERVAL: Final = timedelta(minutes=75)
 """The longest time between the runs of an hourly schedule, which has a flexible window."""
 
 
-def can_wait_for_author(edit: Edit, before: FindingHistory, evidence: ScanEvidence) -> bool:
+def can_wait_for_author(revision: Revision, before: FindingHistory, evidence: ScanEvidence) -> bool:
     """Return whether a late record can change the author, and the next scan is soon enough to decide.
 
-    The wait depends on the edit's age:
+    The wait depends on the revision's age:
 
     1. Older than `EVENT_HISTORY_LAG`: only if the next lookup comes before `MAX_DEFERRAL` ends.
     2. Younger, but a second full scan still finds no role: only if scans are frequent.
     3. Otherwise: if scans are at least hourly.
     """
-    author = edit.author
+    author = revision.author
     if author is None or author.confirmed_role or author.query is None:
         return False
     if author.lookup_error == "denied":
@@ -37,27 +36,27 @@ def can_wait_for_author(edit: Edit, before: FindingHistory, evidence: ScanEviden
 
     now = evidence.document.finished_at
     next_scan_within = evidence.inputs.next_scan_within
-    if has_elapsed(edit.seen_at, now, EVENT_HISTORY_LAG):
+    if has_elapsed(revision.seen_at, now, EVENT_HISTORY_LAG):
         next_lookup = max(next_scan_within, EVENT_HISTORY_LAG)
-        return not has_elapsed(edit.seen_at, now, MAX_DEFERRAL - next_lookup)
-    is_second_full_scan = not evidence.document.is_partial and edit.seen_at <= before.scanned_at
+        return not has_elapsed(revision.seen_at, now, MAX_DEFERRAL - next_lookup)
+    is_second_full_scan = not evidence.document.is_partial and revision.seen_at <= before.scanned_at
     if is_second_full_scan and not author.role:
         # Only frequent scans may wait for several runs. Zero means that the interval is unknown.
         return timedelta() < next_scan_within < EVENT_HISTORY_LAG
     return next_scan_within <= _HOURLY_INTERVAL
 
 
-def is_record_late(edit: Edit, now: str) -> bool:
+def is_record_late(revision: Revision, now: str) -> bool:
     """Return whether no record explains an edit at a lookup, and it is too early to call that unknown."""
-    if edit.author is None:
+    if revision.author is None:
         return False
-    return edit.author.lacks_record and not has_elapsed(edit.seen_at, now, EVENT_HISTORY_LAG)
+    return revision.author.lacks_record and not has_elapsed(revision.seen_at, now, EVENT_HISTORY_LAG)
 
 
 def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:
     """Return whether another scan is needed, because the sender or a rule waits for a finding's author."""
     revisions = finding.revisions
-    latest = revisions.find_edit(revisions.number)
+    latest = revisions.find(revisions.number)
     if finding.is_open and latest and latest.trusted_roles:
         # A value whose author was confirmed after the rules were applied is hidden by the next scan.
         is_recent = not has_elapsed(latest.seen_at, history.updated_at, MAX_DEFERRAL)
@@ -65,8 +64,10 @@ def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:
             return True
 
     sent = history.sent.alerts.get(revisions.id)
-    for edit in revisions.edits:
-        is_needed = sent is None or edit.revision > sent.revision or edit.revision in sent.pending_revisions
-        if edit.can_wait and is_needed:
+    for revision in revisions.recent:
+        is_needed = (
+            sent is None or revision.number > sent.revision or revision.number in sent.pending_revisions
+        )
+        if revision.can_wait and is_needed:
             return True
     return False

@@ -22,7 +22,7 @@ from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import Severity, SeverityLevel, StackId
 from driftwarden.core.redacted import PrintedPath
-from driftwarden.findings.model.edits import Edit
+from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.parts import (
     Assessment,
     Attribution,
@@ -38,7 +38,7 @@ from driftwarden.reports.description import (
     ResourceName,
     describe_suppression,
 )
-from driftwarden.reports.records import Record, StoredSuppression
+from driftwarden.reports.records import JSON_KEY, Record, StoredSuppression
 from driftwarden.reports.sentence import summarize_path
 from driftwarden.reports.storage.keys import build_html_key, build_report_key
 
@@ -118,6 +118,62 @@ class ConfirmedValue:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Revision:
+    """One confirmed change of a finding: a value, an undo, or another end.
+
+    Attributes:
+        live_hash: See `TrackedFinding`. Empty for an end.
+        end: The `FindingState` of an end other than an undo, such as `overwritten`. It has no author.
+        level: The finding's severity. An override cannot lower it here.
+        rule: The severity rule of a value, with its `reason`. Both are empty for an end.
+        summary: The redacted sentence about a value that is gone, until that is sent or queued.
+        author: None if it was not looked up.
+        trusted_roles: The roles for which an ignore rule would hide the value.
+        rule_roles: The roles of all `by` rules that cover the path.
+        is_pending: It cannot be judged by its author yet, because event history is late.
+        can_wait: It is pending, and the next scan is soon enough for the alert to wait.
+        was_unnamed: It had no writer at some time while it was pending.
+    """
+
+    number: int = field(metadata={JSON_KEY: "revision"})
+    live_hash: str = ""
+    end: str = ""
+    level: SeverityLevel
+    rule: str = ""
+    reason: str = ""
+    seen_at: Timestamp
+    summary: str = ""
+    author: Annotated[Author, Record()] | None = None
+    trusted_roles: tuple[str, ...] = ()
+    rule_roles: tuple[str, ...] = ()
+    is_pending: bool = False
+    can_wait: bool = False
+    was_unnamed: bool = False
+
+    @property
+    def is_undo(self) -> bool:
+        """Whether someone restored the expected value, without a deploy or a revert."""
+        return not self.live_hash and not self.end
+
+    @property
+    def confirmed_role(self) -> str:
+        """The confirmed author, or ""."""
+        if self.author is None:
+            return ""
+        return self.author.confirmed_role
+
+    @property
+    def is_trusted(self) -> bool:
+        """Whether a `by` rule hides the value."""
+        return self.confirmed_role in self.trusted_roles
+
+    @property
+    def breaks_rule(self) -> bool:
+        """Whether a `by` rule covers the path, but its role is not the confirmed author."""
+        return bool(self.rule_roles) and self.confirmed_role not in self.rule_roles
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Revisions:
     """The confirmed changes of a finding (see `tracking/revisions.py`).
 
@@ -125,7 +181,7 @@ class Revisions:
         id: Names the finding in `SentRecord`. It stays when the finding gets another key.
         number: Increases when the finding opens, changes its value, becomes more severe or ends.
         values: The last confirmed value, after the earlier ones that were more severe than all later ones.
-        edits: The last revisions, oldest first.
+        recent: The last revisions, oldest first.
         pending_since: When a scan first saw a change that a running deployment may explain.
         is_end_unchecked: The last scan could not confirm that the closed finding is still absent.
     """
@@ -133,7 +189,7 @@ class Revisions:
     id: str = ""
     number: Count = 0
     values: tuple[Annotated[ConfirmedValue, Record()], ...] = ()
-    edits: tuple[Annotated[Edit, Record()], ...] = ()
+    recent: tuple[Annotated[Revision, Record()], ...] = field(default=(), metadata={JSON_KEY: "edits"})
     pending_since: Timestamp | Literal[""] = ""
     is_end_unchecked: bool = False
 
@@ -144,9 +200,9 @@ class Revisions:
             return self.values[-1]
         return None
 
-    def find_edit(self, revision: int) -> Edit | None:
-        """Return the edit of a revision, unless it is too old."""
-        return next((edit for edit in self.edits if edit.revision == revision), None)
+    def find(self, number: int) -> Revision | None:
+        """Return a revision, unless it is too old."""
+        return next((revision for revision in self.recent if revision.number == number), None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

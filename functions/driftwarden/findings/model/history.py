@@ -179,7 +179,9 @@ class FindingHistory(FactRecord, StoredStackModel, StackFieldsMixin):
 
         revisions = finding.revisions
         numbers = [value.revision for value in revisions.values]
-        numbers += [edit.revision for edit in revisions.edits if edit.is_undo and edit.rule_roles]
+        numbers += [
+            revision.number for revision in revisions.recent if revision.is_undo and revision.rule_roles
+        ]
         sent = self.sent.alerts.get(revisions.id)
         if numbers and (sent is None or sent.is_open or sent.revision < max(numbers)):
             return True

@@ -9,7 +9,7 @@ from pydantic import AfterValidator, Field
 from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.json_model import Timestamp
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.reports.field_lines import FieldLine
 from driftwarden.reports.records import Record
 

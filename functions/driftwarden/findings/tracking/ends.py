@@ -170,10 +170,10 @@ def _find_ignored_overwriter(evidence: ScanEvidence, finding: TrackedFinding) ->
 
 def _replaces_own_value(finding: TrackedFinding, role: str) -> bool:
     """Return whether the role also wrote the last value before its rule existed."""
-    for edit in reversed(finding.revisions.edits):
-        if not edit.trusted_roles:
-            return bool(edit.live_hash) and edit.author is not None and edit.author.role == role
-        if not (edit.can_wait or edit.is_trusted):
+    for revision in reversed(finding.revisions.recent):
+        if not revision.trusted_roles:
+            return bool(revision.live_hash) and revision.author is not None and revision.author.role == role
+        if not (revision.can_wait or revision.is_trusted):
             return False
     return False
 
@@ -186,8 +186,8 @@ def _is_unconfirmed_replacement(finding: TrackedFinding) -> bool:
     hash, but must still end the person's finding as overwritten.
     """
     revisions = finding.revisions
-    last = revisions.find_edit(revisions.number)
-    previous = revisions.find_edit(revisions.number - 1)
+    last = revisions.find(revisions.number)
+    previous = revisions.find(revisions.number - 1)
     if last is None or previous is None or not previous.live_hash:
         return False
     return last.can_wait and bool(last.trusted_roles) and previous.live_hash != last.live_hash

@@ -45,7 +45,7 @@ from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher
 from driftwarden.scan.evaluate.custom_resources import CustomResources

@@ -35,7 +35,7 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import NotComparedCause, ResourceState, Severity, SeverityLevel, StackState
 from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, RuleUsage, SeverityRule
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher, may_have_lost_attachment
 from driftwarden.scan.evaluate.ignore_matching import IgnoreMatcher
 from driftwarden.scan.evaluate.rule_candidate import RuleCandidate

@@ -11,9 +11,15 @@ import pytest
 from driftwarden.core.evidence import Observation
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import SeverityLevel, SourceKind
-from driftwarden.findings.authors.recording import MAX_EDITS, track_authors
-from driftwarden.findings.model.edits import Author, AuthorState, Edit, Writer
-from driftwarden.findings.model.finding import ConfirmedValue, FindingState, Revisions, TrackedFinding
+from driftwarden.findings.authors.recording import MAX_REVISIONS, track_authors
+from driftwarden.findings.model.author import Author, AuthorState, Writer
+from driftwarden.findings.model.finding import (
+    ConfirmedValue,
+    FindingState,
+    Revision,
+    Revisions,
+    TrackedFinding,
+)
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import Assessment, Attribution, Timeline, TrackedEvidence
 from driftwarden.findings.model.value_hashes import identify_value
@@ -33,8 +39,8 @@ def name_author(person: str, state: AuthorState = AuthorState.UNCONFIRMED, role:
 TOOL = name_author("job", AuthorState.CONFIRMED, "Tool")
 ANN = name_author("ann")
 NOBODY = Author(state=AuthorState.PENDING)
-EDIT = Edit(revision=1, live_hash=LIVE_HASH, level=MEDIUM, seen_at=SEEN, author=TOOL)
-UNDO = Edit(revision=2, level=MEDIUM, seen_at=SEEN, author=NOBODY)
+SET_VALUE = Revision(number=1, live_hash=LIVE_HASH, level=MEDIUM, seen_at=SEEN, author=TOOL)
+UNDO = Revision(number=2, level=MEDIUM, seen_at=SEEN, author=NOBODY)
 VALUE = ConfirmedValue(revision=1, level=MEDIUM, live_hash=LIVE_HASH, seen_at=SEEN)
 OPEN = TrackedFinding(
     key="key",
@@ -50,8 +56,8 @@ OPEN = TrackedFinding(
 )
 
 
-def close(*edits: Edit, number: int = 2, **fields: Any) -> TrackedFinding:
-    revisions = Revisions(number=number, values=(VALUE,), edits=edits)
+def close(*recent: Revision, number: int = 2, **fields: Any) -> TrackedFinding:
+    revisions = Revisions(number=number, values=(VALUE,), recent=recent)
     return replace(OPEN, revisions=revisions, **{"state": FindingState.RESOLVED} | fields)
 
 
@@ -101,7 +107,7 @@ DEPLOYING = {"during_deployment": "UPDATE_IN_PROGRESS"}
         "critical during a deploy": (OPEN, report(CRITICAL), DEPLOYING, True),
         "hidden": (HIDDEN, report(), {}, False),
         "hidden by a role's rule": (HIDDEN, TRUSTED, {}, True),
-        "closed by that rule": (close(EDIT, state=FindingState.OVERWRITTEN), TRUSTED, {}, False),
+        "closed by that rule": (close(SET_VALUE, state=FindingState.OVERWRITTEN), TRUSTED, {}, False),
     },
 )
 def test_lookup(finding: TrackedFinding, reported: Any, scan: Any, has_author: bool) -> None:
@@ -117,8 +123,8 @@ def test_lookup(finding: TrackedFinding, reported: Any, scan: Any, has_author: b
     },
 )
 def test_rule_without_event_history_says_why_it_hides_nothing(reported: Any, source: Any, doubt: Any) -> None:
-    (edit,) = track(OPEN, reported, source).revisions.edits
-    assert (edit.author and edit.author.doubt) == doubt
+    (revision,) = track(OPEN, reported, source).revisions.recent
+    assert (revision.author and revision.author.doubt) == doubt
 
 
 @table(
@@ -149,51 +155,56 @@ def test_later_lookup(stored: Any, found: Author, fields: Any, revision: int, co
     },
 )
 def test_wait(finding: TrackedFinding, reported: Any, can_wait: bool) -> None:
-    assert track(finding, reported, create_source(NOBODY)).revisions.edits[0].can_wait is can_wait
+    assert track(finding, reported, create_source(NOBODY)).revisions.recent[0].can_wait is can_wait
 
 
 @table(
-    "finding, edits",
+    "finding, recent",
     {
         "new value": (OPEN, [(1, None)]),
-        "recorded value": (replace(OPEN, revisions=replace(OPEN.revisions, edits=(EDIT,))), [(1, None)]),
+        "recorded value": (
+            replace(OPEN, revisions=replace(OPEN.revisions, recent=(SET_VALUE,))),
+            [(1, None)],
+        ),
         "second value": (
-            replace(OPEN, revisions=Revisions(number=2, values=(replace(VALUE, revision=2),), edits=(EDIT,))),
+            replace(
+                OPEN, revisions=Revisions(number=2, values=(replace(VALUE, revision=2),), recent=(SET_VALUE,))
+            ),
             [(1, ANN), (2, None)],
         ),
         "step of a deploy": (replace(OPEN, live_hash="0"), []),
         "step of a deploy after an edit": (
-            replace(OPEN, live_hash="0", revisions=replace(OPEN.revisions, edits=(EDIT,))),
+            replace(OPEN, live_hash="0", revisions=replace(OPEN.revisions, recent=(SET_VALUE,))),
             [(1, ANN)],
         ),
         "no revision yet": (replace(OPEN, revisions=Revisions()), []),
-        "undo of a tool's edit": (close(EDIT), [(1, ANN), (2, ANN)]),
+        "undo of a tool's edit": (close(SET_VALUE), [(1, ANN), (2, ANN)]),
         "undo without an edit": (close(), [(2, ANN)]),
-        "end that waits for a deploy": (close(replace(EDIT, revision=0), number=1), [(0, ANN)]),
-        "revert": (close(EDIT, state=FindingState.REVERTED), [(1, ANN), (2, None)]),
+        "end that waits for a deploy": (close(replace(SET_VALUE, number=0), number=1), [(0, ANN)]),
+        "revert": (close(SET_VALUE, state=FindingState.REVERTED), [(1, ANN), (2, None)]),
     },
 )
-def test_edits(finding: TrackedFinding, edits: list[Any]) -> None:
-    recorded = track(finding, None, create_source()).revisions.edits
-    assert [(edit.revision, edit.author) for edit in recorded] == edits
+def test_recent_revisions(finding: TrackedFinding, recent: list[Any]) -> None:
+    recorded = track(finding, None, create_source()).revisions.recent
+    assert [(revision.number, revision.author) for revision in recorded] == recent
 
 
 @table(
     "finding, has_source, is_looked_up",
     {
-        "tool's edit": (close(EDIT), True, True),
-        "person's edit": (close(replace(EDIT, author=ANN)), True, True),
-        "edit without an author": (close(replace(EDIT, author=None)), True, True),
-        "critical edit": (close(replace(EDIT, level=CRITICAL)), True, True),
-        "unknown expected value": (close(EDIT, evidence=TrackedEvidence()), True, False),
-        "no event history": (close(EDIT), False, False),
+        "tool's edit": (close(SET_VALUE), True, True),
+        "person's edit": (close(replace(SET_VALUE, author=ANN)), True, True),
+        "edit without an author": (close(replace(SET_VALUE, author=None)), True, True),
+        "critical edit": (close(replace(SET_VALUE, level=CRITICAL)), True, True),
+        "unknown expected value": (close(SET_VALUE, evidence=TrackedEvidence()), True, False),
+        "no event history": (close(SET_VALUE), False, False),
     },
 )
 def test_author_of_an_undo(finding: TrackedFinding, has_source: bool, is_looked_up: bool) -> None:
     source = create_source()
     source.refresh.side_effect = lambda *call: call[2]
-    edit, undo = track(finding, None, source if has_source else None).revisions.edits
-    assert (undo.author is ANN, edit.author) == (is_looked_up, finding.revisions.edits[0].author)
+    revision, undo = track(finding, None, source if has_source else None).revisions.recent
+    assert (undo.author is ANN, revision.author) == (is_looked_up, finding.revisions.recent[0].author)
 
 
 LIVE: Any = 7
@@ -202,14 +213,24 @@ LIVE: Any = 7
 @table(
     "finding, reported, scan, times",
     {
-        "undo": (close(EDIT, UNDO), None, {}, [SEEN, NOW]),
-        "older undo": (close(UNDO, replace(UNDO, revision=3), number=3), None, {}, [SEEN, NOW]),
-        "edit without an author": (close(replace(EDIT, author=None), UNDO), None, {}, [NOW]),
-        "undo outside a partial scan": (close(EDIT, UNDO), None, {"covers": lambda _: False}, [SEEN, SEEN]),
-        "reverted value": (close(EDIT, state=FindingState.REVERTED), None, {}, [SEEN]),
-        "accepted value": (close(EDIT, state=FindingState.ACCEPTED), report(), {}, [NOW]),
-        "other accepted value": (close(EDIT, state=FindingState.ACCEPTED), report(live=LIVE), {}, [SEEN]),
-        "value that returned": (close(EDIT, state=FindingState.NEW), report(), {}, [SEEN]),
+        "undo": (close(SET_VALUE, UNDO), None, {}, [SEEN, NOW]),
+        "older undo": (close(UNDO, replace(UNDO, number=3), number=3), None, {}, [SEEN, NOW]),
+        "edit without an author": (close(replace(SET_VALUE, author=None), UNDO), None, {}, [NOW]),
+        "undo outside a partial scan": (
+            close(SET_VALUE, UNDO),
+            None,
+            {"covers": lambda _: False},
+            [SEEN, SEEN],
+        ),
+        "reverted value": (close(SET_VALUE, state=FindingState.REVERTED), None, {}, [SEEN]),
+        "accepted value": (close(SET_VALUE, state=FindingState.ACCEPTED), report(), {}, [NOW]),
+        "other accepted value": (
+            close(SET_VALUE, state=FindingState.ACCEPTED),
+            report(live=LIVE),
+            {},
+            [SEEN],
+        ),
+        "value that returned": (close(SET_VALUE, state=FindingState.NEW), report(), {}, [SEEN]),
     },
 )
 def test_earlier_edit_is_looked_up_until_it_was_last_seen(
@@ -221,9 +242,9 @@ def test_earlier_edit_is_looked_up_until_it_was_last_seen(
 
 
 def test_only_the_latest_edits_are_kept() -> None:
-    edits = [replace(EDIT, revision=number) for number in range(1, MAX_EDITS + 1)]
-    recorded = track(close(*edits, number=MAX_EDITS + 1), None, None).revisions.edits
-    assert [edit.revision for edit in recorded] == list(range(2, MAX_EDITS + 2))
+    recent = [replace(SET_VALUE, number=number) for number in range(1, MAX_REVISIONS + 1)]
+    recorded = track(close(*recent, number=MAX_REVISIONS + 1), None, None).revisions.recent
+    assert [revision.number for revision in recorded] == list(range(2, MAX_REVISIONS + 2))
 
 
 UNDONE_DURING_DEPLOY = replace(
@@ -263,4 +284,4 @@ def test_end_is_recorded_only_by_the_scan_that_finds_it(is_known: bool, revision
     before = after.model_copy(update={"findings": [close() if is_known else OPEN]})
     evidence = Mock(document=Mock(findings=[], destroyed=False, started_at=NOW, finished_at=NOW))
     (finding,) = track_authors(before, after, evidence, create_source()).findings
-    assert [edit.revision for edit in finding.revisions.edits] == revisions
+    assert [revision.number for revision in finding.revisions.recent] == revisions

@@ -10,7 +10,7 @@ from driftwarden.cli.output.entries import add_history, add_lookup
 from driftwarden.core.findings import Finding, ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.description import Entry, FindingDetails, describe_edits

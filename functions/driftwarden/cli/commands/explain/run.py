@@ -55,7 +55,7 @@ from driftwarden.core.model import (
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.stack_query import StackQuery, is_pattern
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.display import sort_findings

@@ -222,10 +222,10 @@ def _find_role_level(target: SelectedFinding, role: str) -> SeverityLevel | None
     tracked = target.stored.tracked
     if tracked is None or is_written_by(target, role):
         return None
-    for edit in reversed(tracked.revisions.edits):
-        is_own_value = edit.author and edit.author.role == role and not edit.is_undo
-        if is_own_value and edit.level is not SeverityLevel.CRITICAL:
-            return edit.level
+    for revision in reversed(tracked.revisions.recent):
+        is_own_value = revision.author and revision.author.role == role and not revision.is_undo
+        if is_own_value and revision.level is not SeverityLevel.CRITICAL:
+            return revision.level
     return None
 
 

@@ -19,7 +19,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed
 from driftwarden.core.model import Path, ResourceState, SourceKind, StackRef, StackState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.property_paths import get_value
-from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState, Writer
+from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, Writer
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value
@@ -36,7 +36,7 @@ from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, get_resou
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, is_invoked_by
 from driftwarden.scan.cloudtrail.attribution.queries import build_query
 from driftwarden.scan.cloudtrail.attribution.registrations import (
-    Revision,
+    ResourceRevision,
     find_revision,
     get_preceding_revision,
 )
@@ -239,7 +239,11 @@ class AuthorFinder:
         return decide_author(writes, search)
 
     def _list_registrations(
-        self, resource: ResourceState, revision: Revision, records: Sequence[Record], query: AuthorQuery
+        self,
+        resource: ResourceState,
+        revision: ResourceRevision,
+        records: Sequence[Record],
+        query: AuthorQuery,
     ) -> tuple[list[Record], bool]:
         """Return the records that may have chosen the content of a revision, and whether none is missing."""
         registrations = revision.list_earlier_registrations(self._list_unreleased(resource, records, query))

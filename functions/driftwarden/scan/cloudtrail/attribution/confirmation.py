@@ -23,7 +23,7 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.finding_status import CERTAINTIES, Certainty
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.model.edits import Author, AuthorQuery, AuthorState, Writer
+from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, Writer
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.findings.tracking.revisions import MAX_DEFERRAL
 from driftwarden.scan.cloudtrail.attribution.effects import Effect

@@ -15,7 +15,7 @@ from typing import Any, Final
 from driftwarden.compare.rules.elements import get_property, has_ordered_elements
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
 from driftwarden.core.property_paths import iter_fields, iter_strings
-from driftwarden.findings.model.edits import AuthorQuery
+from driftwarden.findings.model.author import AuthorQuery
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import RequestBody, Write

@@ -15,7 +15,7 @@ from pydantic.alias_generators import to_camel
 
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.roles import IDENTITY_CENTER_PREFIX, parse_role, shorten_role
-from driftwarden.findings.model.edits import CLOUDFORMATION_TOOL, SDK_TOOL, Writer
+from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, SDK_TOOL, Writer
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, is_invoked_by
 from driftwarden.scan.cloudtrail.event_sources import CLOUD_CONTROL, get_event_source, list_written_sources
 

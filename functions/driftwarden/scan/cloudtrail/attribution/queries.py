@@ -17,7 +17,7 @@ from driftwarden.compare.rules.elements import unwrap_pair
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import iter_fields, iter_leaves
 from driftwarden.core.unknown_values import has_masked
-from driftwarden.findings.model.edits import AuthorQuery
+from driftwarden.findings.model.author import AuthorQuery
 from driftwarden.findings.model.value_hashes import hash_shown_value
 
 _MAX_HASHES: Final = 20

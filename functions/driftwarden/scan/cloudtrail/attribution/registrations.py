@@ -19,7 +19,7 @@ from driftwarden.scan.cloudtrail.event_history import Record
 _REVISION: Final = re.compile(r"(?:.*/)?(?P<family>[^/:]+):(?P<number>\d{1,10})")
 
 
-class Revision(NamedTuple):
+class ResourceRevision(NamedTuple):
     """A revision that a request selected.
 
     Attributes:
@@ -54,14 +54,14 @@ class Revision(NamedTuple):
         return _parse_revision(get_field(record, *field.split(".")))
 
 
-def find_revision(record: Record, declaration: ResourceType, path: Path) -> Revision | None:
+def find_revision(record: Record, declaration: ResourceType, path: Path) -> ResourceRevision | None:
     """Return the revision to which a record sets the property at `path`, if that property names one."""
     for logged in declaration.logged_values:
         if logged.registered_by and path == tuple(logged.path.split(".")):
             name = str(find_written_value(record, declaration, path))
             requested = get_field(record, *logged.field.split("."))
             if _REVISION.fullmatch(name):
-                return Revision(name, not _REVISION.fullmatch(requested), logged.registered_by)
+                return ResourceRevision(name, not _REVISION.fullmatch(requested), logged.registered_by)
     return None
 
 

@@ -16,7 +16,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.timestamps import Window, shift_timestamp
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.property_paths import get_value, iter_fields, iter_strings
-from driftwarden.findings.model.edits import AuthorQuery
+from driftwarden.findings.model.author import AuthorQuery
 from driftwarden.resources.spec.identity import classify_id
 from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
 from driftwarden.scan.cloudtrail.attribution.events import get_resource_references, is_service_write

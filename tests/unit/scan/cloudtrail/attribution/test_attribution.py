@@ -13,7 +13,7 @@ from botocore.exceptions import EndpointConnectionError
 from botocore.session import get_session
 
 from driftwarden.core.redacted import NO_PATH
-from driftwarden.findings.model.edits import Author
+from driftwarden.findings.model.author import Author
 from driftwarden.resources.registry import list_types
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, REQUEST_INTERVAL_SECONDS

@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.model import ResourceState, SourceKind, StackRef
-from driftwarden.findings.model.edits import Author, AuthorState, Writer
+from driftwarden.findings.model.author import Author, AuthorState, Writer
 from driftwarden.findings.model.parts import Attribution
 from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder

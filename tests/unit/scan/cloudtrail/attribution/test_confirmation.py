@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ResourceState
-from driftwarden.findings.model.edits import Author, AuthorState
+from driftwarden.findings.model.author import Author, AuthorState
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from tests.support.scan.cloudtrail_records import (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.findings.model.edits import Author, AuthorQuery, Writer
+from driftwarden.findings.model.author import Author, AuthorQuery, Writer
 from driftwarden.scan.cloudtrail.attribution.confirmation import (
     MAX_IDENTITIES,
     PropertyWrite,

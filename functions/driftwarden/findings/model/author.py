@@ -1,4 +1,4 @@
-"""An edit of a finding's value, and what event history shows about its author."""
+"""What event history shows about the author of a finding's value."""
 
 from dataclasses import dataclass, replace
 from enum import StrEnum
@@ -6,7 +6,6 @@ from typing import Annotated, Final, Literal
 
 from driftwarden.core.finding_status import Certainty, ChangeActor, MissingAuthor, append_earlier_writers
 from driftwarden.core.json_model import Timestamp
-from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.records import Record
 
 CLOUDFORMATION_TOOL: Final = "CloudFormation"
@@ -192,59 +191,3 @@ class Author:
             names = sorted(writer.name for writer in self.writers)
             text = f"{' or '.join(names)} (not confirmed, because {self.doubt})"
         return append_earlier_writers(text, self.earlier_writers)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Edit:
-    """One revision of a finding: a value, an undo, or another end.
-
-    Attributes:
-        live_hash: See `TrackedFinding`. Empty for an end.
-        end: The `FindingState` of an end other than an undo, such as `overwritten`. It has no author.
-        level: The finding's severity. An override cannot lower it here.
-        rule: The severity rule of a value, with its `reason`. Both are empty for an end.
-        summary: The redacted sentence about a value that is gone, until that is sent or queued.
-        author: None if it was not looked up.
-        trusted_roles: The roles for which an ignore rule would hide the value.
-        rule_roles: The roles of all `by` rules that cover the path.
-        is_pending: The edit cannot be judged by its author yet, because event history is late.
-        can_wait: It is pending, and the next scan is soon enough for the alert to wait.
-        was_unnamed: It had no writer at some time while it was pending.
-    """
-
-    revision: int
-    live_hash: str = ""
-    end: str = ""
-    level: SeverityLevel
-    rule: str = ""
-    reason: str = ""
-    seen_at: Timestamp
-    summary: str = ""
-    author: Annotated[Author, Record()] | None = None
-    trusted_roles: tuple[str, ...] = ()
-    rule_roles: tuple[str, ...] = ()
-    is_pending: bool = False
-    can_wait: bool = False
-    was_unnamed: bool = False
-
-    @property
-    def is_undo(self) -> bool:
-        """Whether someone restored the expected value, without a deploy or a revert."""
-        return not self.live_hash and not self.end
-
-    @property
-    def confirmed_role(self) -> str:
-        """The confirmed author, or ""."""
-        if self.author is None:
-            return ""
-        return self.author.confirmed_role
-
-    @property
-    def is_trusted(self) -> bool:
-        """Whether a `by` rule hides the value."""
-        return self.confirmed_role in self.trusted_roles
-
-    @property
-    def breaks_rule(self) -> bool:
-        """Whether a `by` rule covers the path, but its role is not the confirmed author."""
-        return bool(self.rule_roles) and self.confirmed_role not in self.rule_roles
