@@ -25,7 +25,7 @@ from driftwarden.core.omitted_source import StoredStackModel
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.reports.display import count_levels, get_identifiers, sort_uncompared
-from driftwarden.reports.records import StoredFinding, StoredOrigin, StoredPolicy, StoredResource
+from driftwarden.reports.stored_dataclasses import StoredFinding, StoredOrigin, StoredPolicy, StoredResource
 
 
 class ToolInfo(LenientModel):

@@ -16,9 +16,9 @@ from driftwarden.core.unmanaged import MAX_RETRY_TIME
 from driftwarden.findings.model.author import Writer
 from driftwarden.findings.model.facts import FactRecord
 from driftwarden.findings.storage.store import StoredRecord, locate_record
-from driftwarden.reports.records import Record
 from driftwarden.reports.storage.keys import UNMANAGED, build_watchlist_key
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.reports.stored_dataclasses import StoredDataclass
 from driftwarden.scan.cloudtrail.attribution.events import get_resource_names
 from driftwarden.unmanaged.creations import CREATED_TYPES
 
@@ -64,7 +64,7 @@ class UnmanagedResource(LenientModel):
     type: str
     physical_id: str
     since: Timestamp
-    creator: Annotated[Writer, Record()] | None = None
+    creator: Annotated[Writer, StoredDataclass()] | None = None
     former_stack: str = ""
     has_secrets: bool = False
     is_rated: bool = False

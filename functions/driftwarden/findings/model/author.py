@@ -6,7 +6,7 @@ from typing import Annotated, Final, Literal
 
 from driftwarden.core.finding_status import Certainty, ChangeActor, MissingAuthor, append_earlier_writers
 from driftwarden.core.json_model import Timestamp
-from driftwarden.reports.records import Record
+from driftwarden.reports.stored_dataclasses import StoredDataclass
 
 CLOUDFORMATION_TOOL: Final = "CloudFormation"
 """The `Writer.tool` of a request that CloudFormation made for its caller."""
@@ -117,11 +117,11 @@ class Author:
 
     state: AuthorState
     role: str = ""
-    identities: tuple[Annotated[Writer, Record()], ...] = ()
+    identities: tuple[Annotated[Writer, StoredDataclass()], ...] = ()
     has_gaps: bool = False
     doubt: str = ""
     lookup_error: Literal["", "denied", "failed"] = ""
-    query: Annotated[AuthorQuery, Record()] | None = None
+    query: Annotated[AuthorQuery, StoredDataclass()] | None = None
 
     @property
     def confirmed_role(self) -> str:

@@ -14,7 +14,7 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.model.sent import Incident, SentRecord
 from driftwarden.reports.document import Notice
-from driftwarden.reports.records import StoredResource
+from driftwarden.reports.stored_dataclasses import StoredResource
 
 RUNS_BEFORE_URGENT: Final = 2
 """Watch that is lost for this many consecutive runs is no passing fault."""

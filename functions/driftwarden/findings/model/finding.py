@@ -38,9 +38,9 @@ from driftwarden.reports.description import (
     ResourceName,
     describe_suppression,
 )
-from driftwarden.reports.records import JSON_KEY, Record, StoredSuppression
 from driftwarden.reports.sentence import summarize_path
 from driftwarden.reports.storage.keys import build_html_key, build_report_key
+from driftwarden.reports.stored_dataclasses import JSON_KEY, StoredDataclass, StoredSuppression
 
 EVENT_HISTORY_LAG: Final = timedelta(minutes=15)
 """How long CloudTrail event history is given to show a write. It usually takes five minutes (User Guide)."""
@@ -143,7 +143,7 @@ class Revision:
     reason: str = ""
     seen_at: Timestamp
     summary: str = ""
-    author: Annotated[Author, Record()] | None = None
+    author: Annotated[Author, StoredDataclass()] | None = None
     trusted_roles: tuple[str, ...] = ()
     rule_roles: tuple[str, ...] = ()
     is_pending: bool = False
@@ -188,8 +188,10 @@ class Revisions:
 
     id: str = ""
     number: Count = 0
-    values: tuple[Annotated[ConfirmedValue, Record()], ...] = ()
-    recent: tuple[Annotated[Revision, Record()], ...] = field(default=(), metadata={JSON_KEY: "edits"})
+    values: tuple[Annotated[ConfirmedValue, StoredDataclass()], ...] = ()
+    recent: tuple[Annotated[Revision, StoredDataclass()], ...] = field(
+        default=(), metadata={JSON_KEY: "edits"}
+    )
     pending_since: Timestamp | Literal[""] = ""
     is_end_unchecked: bool = False
 
@@ -239,7 +241,7 @@ class TrackedFinding:
     attribution: Attribution = field(default_factory=Attribution)
     evidence: TrackedEvidence = field(default_factory=TrackedEvidence)
     closure: Closure = field(default_factory=Closure)
-    revisions: Annotated[Revisions, Record()] = Revisions()
+    revisions: Annotated[Revisions, StoredDataclass()] = Revisions()
 
     def get_id(self, stack: StackId) -> str:
         """Return the id that names the finding in commands."""

@@ -11,7 +11,7 @@ from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.json_model import Timestamp
 from driftwarden.findings.model.author import Author
 from driftwarden.reports.field_lines import FieldLine
-from driftwarden.reports.records import Record
+from driftwarden.reports.stored_dataclasses import StoredDataclass
 
 HexHash = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
 Count = Annotated[int, Field(ge=0, lt=2**53)]
@@ -63,7 +63,7 @@ class ValueDetails:
 
     summary: str = ""
     deployment: HexHash = ""
-    fields: tuple[Annotated[FieldLine, Record()], ...] = ()
+    fields: tuple[Annotated[FieldLine, StoredDataclass()], ...] = ()
     more_fields: Count = 0
     field_hashes: tuple[HexHash, ...] = ()
     excerpts: dict[str, str] = field(default_factory=dict)
@@ -74,7 +74,7 @@ class ValueDetails:
     faults: tuple[str, ...] = ()
     shared_gaps: tuple[HexHash, ...] = ()
     own_gap_revision: Count = 0
-    grants: Annotated[Grants, Record()] | None = None
+    grants: Annotated[Grants, StoredDataclass()] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -139,7 +139,7 @@ class Attribution:
         author_corrections: Number of times that a later lookup changed `who`.
     """
 
-    author: Annotated[Author, Record()] | None = None
+    author: Annotated[Author, StoredDataclass()] | None = None
     edited_after: Timestamp | Literal[""] = ""
     author_corrections: Count = 0
 
@@ -174,8 +174,8 @@ class TrackedEvidence:
         from_snapshot: The finding was detected by comparing with a snapshot.
     """
 
-    expectation: Annotated[Expectation, Record(), AfterValidator(_validate_hashes)] | None = None
-    observation: Annotated[Observation, Record()] | None = None
+    expectation: Annotated[Expectation, StoredDataclass(), AfterValidator(_validate_hashes)] | None = None
+    observation: Annotated[Observation, StoredDataclass()] | None = None
     from_snapshot: bool = False
 
     @property

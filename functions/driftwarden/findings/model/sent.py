@@ -7,7 +7,7 @@ from pydantic import Field
 
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.records import Record
+from driftwarden.reports.stored_dataclasses import StoredDataclass
 
 IN_DIGEST: Final = "digest"
 """The `SentAlert.grouping` of a change that was queued for the digest."""
@@ -102,9 +102,9 @@ class SentRecord(LenientModel):
         claimed_at: When a sender began to deliver. Other senders then leave the record to it.
     """
 
-    alerts: dict[str, Annotated[SentAlert, Record()]] = Field(default={})
-    urgent: dict[str, Annotated[SentAlert, Record()]] = Field(default={})
-    chat: dict[str, Annotated[SentAlert, Record()]] | None = None
+    alerts: dict[str, Annotated[SentAlert, StoredDataclass()]] = Field(default={})
+    urgent: dict[str, Annotated[SentAlert, StoredDataclass()]] = Field(default={})
+    chat: dict[str, Annotated[SentAlert, StoredDataclass()]] | None = None
     incidents: dict[str, Incident] = Field(default={})
     sinks: dict[str, dict[str, str]] = Field(default={})
     known_authors: dict[str, dict[str, Timestamp]] = Field(default={})

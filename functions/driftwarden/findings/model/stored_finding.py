@@ -18,16 +18,16 @@ from driftwarden.findings.model.parts import (
     TrackedEvidence,
     ValueDetails,
 )
-from driftwarden.reports.records import Record, dump_record
+from driftwarden.reports.stored_dataclasses import StoredDataclass, dump_dataclass
 
 _PARTS: Final[dict[str, Any]] = {
-    "resource": Annotated[ResourceNames, Record()],
-    "value": Annotated[ValueDetails, Record()],
-    "assessment": Annotated[Assessment, Record()],
-    "timeline": Annotated[Timeline, Record()],
-    "attribution": Annotated[Attribution, Record()],
-    "evidence": Annotated[TrackedEvidence, Record()],
-    "closure": Annotated[Closure, Record()],
+    "resource": Annotated[ResourceNames, StoredDataclass()],
+    "value": Annotated[ValueDetails, StoredDataclass()],
+    "assessment": Annotated[Assessment, StoredDataclass()],
+    "timeline": Annotated[Timeline, StoredDataclass()],
+    "attribution": Annotated[Attribution, StoredDataclass()],
+    "evidence": Annotated[TrackedEvidence, StoredDataclass()],
+    "closure": Annotated[Closure, StoredDataclass()],
 }
 
 
@@ -41,7 +41,7 @@ def _add_parts(content: Any) -> Any:
 
 
 def _dump_finding(finding: TrackedFinding) -> dict[str, Any]:
-    content = dump_record(finding)
+    content = dump_dataclass(finding)
     for name in _PARTS:
         part = content.pop(name)
         content.update(part)
@@ -49,6 +49,6 @@ def _dump_finding(finding: TrackedFinding) -> dict[str, Any]:
 
 
 StoredTrackedFinding = Annotated[
-    TrackedFinding, Record(**_PARTS), BeforeValidator(_add_parts), PlainSerializer(_dump_finding)
+    TrackedFinding, StoredDataclass(**_PARTS), BeforeValidator(_add_parts), PlainSerializer(_dump_finding)
 ]
 """The type of a finding in a Pydantic model."""

@@ -28,7 +28,12 @@ from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.reports.document import ToolInfo
-from driftwarden.reports.records import Record, StoredActor, StoredMissingAuthor, StoredSuppression
+from driftwarden.reports.stored_dataclasses import (
+    StoredActor,
+    StoredDataclass,
+    StoredMissingAuthor,
+    StoredSuppression,
+)
 from driftwarden.version import __version__
 
 _STACK_LIST: Final = re.compile(rb'\n  "stacks": (\[\n.*?\n  \])', re.DOTALL)
@@ -154,8 +159,8 @@ class StackRow(LenientModel, StoredStackModel, StackFieldsMixin):
     problem: str = ""
     report_key: str = ""
     destroyed_at: str = ""
-    findings: list[Annotated[FindingRow, Record()]] = Field(default=[])
-    suppressed: list[Annotated[FindingRow, Record()]] = Field(default=[])
+    findings: list[Annotated[FindingRow, StoredDataclass()]] = Field(default=[])
+    suppressed: list[Annotated[FindingRow, StoredDataclass()]] = Field(default=[])
     gaps: list[str] = Field(default=[])
     gap_count: int = 0
     deployment: str = DEFAULT_DEPLOYMENT

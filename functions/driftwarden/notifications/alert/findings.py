@@ -44,11 +44,11 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
         type=finding.type,
         path=finding.path,
         summary=finding.value.summary or finding.assessment.reason,
-        severity=_shorten_record(
+        severity=_shorten_dataclass(
             Severity(level=finding.level, reason=finding.assessment.reason, rule=finding.assessment.rule)
         ),
         state=finding.state,
-        status=_shorten_record(finding.status),
+        status=_shorten_dataclass(finding.status),
         is_author_late=finding.is_author_late,
         predates_scans=author is not None and author.predates_scans,
         notes=notes,
@@ -58,7 +58,7 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
         other_accounts=list(finding.value.other_accounts),
         is_partly_undone=finding.is_partly_undone,
         revertible=finding.assessment.revertible,
-        suppression=_shorten_record(finding.suppression),
+        suppression=_shorten_dataclass(finding.suppression),
         reason=finding.end_reason,
         remains_live=finding.closure.remains_live,
         seen_at=finding.timeline.last_seen,
@@ -115,7 +115,7 @@ def _build_details(stack: StackId, finding: TrackedFinding, loader: AlertLoader)
 def _build_reported_details(finding: Finding, stored: StoredReport) -> dict[str, Any]:
     values = summarize_change("", get_sides(finding), max_elements=_MAX_LIST_ELEMENTS, names=SIDES)
     details = {to_snake(name): value for name, value in values.items() if name != "path"}
-    details["severity"] = _shorten_record(finding.severity)
+    details["severity"] = _shorten_dataclass(finding.severity)
     details["source"] = finding.source
     url = stored.document.get_identifiers(finding).get("consoleUrl", "")
     if len(url) <= MAX_TEXT_LENGTH:  # A truncated link would be broken.
@@ -134,15 +134,15 @@ def _list_fields(value: ValueDetails) -> dict[str, Any]:
     return details | {"statements": statements, "statements_more": more}
 
 
-def _shorten_record(record: T) -> T:
+def _shorten_dataclass(instance: T) -> T:
     """Escape and cut the texts of a dataclass."""
-    if not is_dataclass(record) or isinstance(record, type):
-        return record
+    if not is_dataclass(instance) or isinstance(instance, type):
+        return instance
     changes: dict[str, Any] = {}
-    for field in fields(record):
-        value = getattr(record, field.name)
+    for field in fields(instance):
+        value = getattr(instance, field.name)
         if type(value) is str:
             changes[field.name] = shorten(value, MAX_TEXT_LENGTH)
         else:
-            changes[field.name] = _shorten_record(value)
-    return replace(record, **changes)
+            changes[field.name] = _shorten_dataclass(value)
+    return replace(instance, **changes)

@@ -14,7 +14,7 @@ from driftwarden.core.model import ABSENT, NotComparedCause, Severity, SeverityL
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.grouping import Grouping
 from driftwarden.reports.document import ScanSummary
-from driftwarden.reports.records import Record, StoredStatus, StoredSuppression
+from driftwarden.reports.stored_dataclasses import StoredDataclass, StoredStatus, StoredSuppression
 
 MAX_NAME_LENGTH: Final = 255
 MAX_TEXT_LENGTH: Final = 600
@@ -79,7 +79,7 @@ class AlertFinding(AlertEntry):
     type: _Text
     path: _Text
     summary: _Text
-    severity: Annotated[Severity, Record()]
+    severity: Annotated[Severity, StoredDataclass()]
     state: FindingState
     status: StoredStatus | None = None
     is_author_late: bool = Field(default=False, description="CloudTrail may still show who made the change.")

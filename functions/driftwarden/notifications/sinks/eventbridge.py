@@ -24,7 +24,7 @@ from driftwarden.notifications.sinks.base import Sink
 from driftwarden.notifications.sinks.updates import FindingUpdate, UpdateKind
 from driftwarden.reports.display import format_difference
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.records import StoredActor
+from driftwarden.reports.stored_dataclasses import StoredActor
 
 SOURCE: Final = "driftwarden"
 DETAIL_TYPES: Final[Mapping[UpdateKind, str]] = {

@@ -31,7 +31,7 @@ from driftwarden.reports.display import (
     list_warnings,
     sort_suppressed,
 )
-from driftwarden.reports.records import dump_record
+from driftwarden.reports.stored_dataclasses import dump_dataclass
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 
 _REQUIRED_GROUPS: Final = ("drifted", "deleted", "clean", "notSupported", "skipped", "notCompared")
@@ -72,7 +72,7 @@ def _build_groups(report: StackReport) -> dict[str, list[Any]]:
 
     groups["severities"].sort(key=_rank_severity_entry)
     suppressed = sort_suppressed(report.findings)
-    groups["suppressed"] = [dump_record(replace(finding, id="")) for finding in suppressed]
+    groups["suppressed"] = [dump_dataclass(replace(finding, id="")) for finding in suppressed]
     groups["warnings"] = list_warnings(report.warnings, report.resources)
     return groups
 
@@ -164,7 +164,7 @@ def _iter_snapshot_changes(resource: ResourceResult, shown: Sequence[Finding]) -
 
 def _iter_severities(resource: ResourceResult, shown: Sequence[Finding]) -> _Entries:
     for finding in _join_elements(resource, shown):
-        entry = dump_record(replace(finding.severity, built_in_level=None))
+        entry = dump_dataclass(replace(finding.severity, built_in_level=None))
         if finding.path:
             entry = {"path": format_cdkd_path(finding.path), **entry}
         yield "severities", entry

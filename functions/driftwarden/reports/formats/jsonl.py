@@ -10,8 +10,8 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import Outcome
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.records import dump_record
 from driftwarden.reports.sentence import summarize_finding
+from driftwarden.reports.stored_dataclasses import dump_dataclass
 
 
 def render(scans: Sequence[ScanReport]) -> bytes:
@@ -32,7 +32,7 @@ def build_entries(scan: ScanReport) -> Iterator[dict[str, Any]]:
         yield {
             "key": scan.get_key(finding),
             **stack,
-            **dump_record(finding),
+            **dump_dataclass(finding),
             **scan.get_identifiers(finding),
             "summary": summarize_finding(finding),
             "severity": finding.severity.level.value,
@@ -54,4 +54,4 @@ def build_entries(scan: ScanReport) -> Iterator[dict[str, Any]]:
             gaps.insert(0, Gap(path=(), reason=item.reason))
         for gap in gaps:
             resource = {"logicalId": item.logical_id, "type": item.resource_type}
-            yield {"kind": "gap", **stack, **resource, **dump_record(gap)}
+            yield {"kind": "gap", **stack, **resource, **dump_dataclass(gap)}

@@ -30,7 +30,7 @@ from driftwarden.core.model import (
     StateOrigin,
 )
 from driftwarden.reports.formats.cdkd import serialize_change
-from driftwarden.reports.records import dump_record
+from driftwarden.reports.stored_dataclasses import dump_dataclass
 from driftwarden.resources.skipped import NESTED_STACK_TYPE, should_read
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.resource.expansion import expand_record
@@ -136,7 +136,7 @@ def _compare_properties(
     gaps = find_gaps(record, live, [item.path for item in differences]) + baseline.gaps
     resource = ResourceResult(logical_id="", resource_type="", outcome=Outcome.CLEAN, gaps=gaps)
     if gaps:
-        response["gaps"] = list(map(dump_record, baseline.redactor.redact_resource(resource).gaps))
+        response["gaps"] = list(map(dump_dataclass, baseline.redactor.redact_resource(resource).gaps))
     if decisions is not None:
         result = ResourceScanResult(
             record=record,

@@ -1,10 +1,10 @@
 """Stores dataclasses in Pydantic models.
 
 A Pydantic instance takes about ten times the memory of a dataclass with slots, and a stack can have 10,000
-findings. Each record is therefore validated by a temporary model and then converted.
+findings. Each dataclass is therefore validated by a temporary model and then converted.
 
-For example, a field of the type `Annotated[Gap, Record(path=_StoredPath)]` holds a `Gap`. In JSON, it is an
-object with camelCase keys, whose `path` is a text such as `Tags.team`.
+For example, a field of the type `Annotated[Gap, StoredDataclass(path=_StoredPath)]` holds a `Gap`. In JSON,
+it is an object with camelCase keys, whose `path` is a text such as `Tags.team`.
 """
 
 from dataclasses import MISSING, fields, is_dataclass
@@ -42,7 +42,7 @@ class _StoredField(NamedTuple):
     is_required: bool
 
 
-class Record:
+class StoredDataclass:
     """An annotation for a dataclass. Keyword arguments give the stored type of a field where it differs."""
 
     def __init__(self, **stored_types: Any) -> None:
@@ -63,7 +63,7 @@ class Record:
             values = {name: stored[name] for name in parsed.model_fields_set}
             return cls(**(_OMITTED_VALUES.get(cls, {}) | values))
 
-        serializer = core_schema.plain_serializer_function_ser_schema(dump_record)
+        serializer = core_schema.plain_serializer_function_ser_schema(dump_dataclass)
         return core_schema.no_info_wrap_validator_function(
             load, handler.generate_schema(model), serialization=serializer
         )
@@ -78,11 +78,11 @@ def _create_field(item: _StoredField) -> Any:
     return Field(alias=item.json_key, default_factory=object)
 
 
-def dump_record(record: Any) -> dict[str, Any]:
+def dump_dataclass(instance: Any) -> dict[str, Any]:
     """Convert a dataclass to a JSON object. Default values are omitted, except those of enumerations."""
     content: dict[str, Any] = {}
-    for name, key, default, _ in _list_fields(record.__class__):
-        value = getattr(record, name)
+    for name, key, default, _ in _list_fields(instance.__class__):
+        value = getattr(instance, name)
         if name == "path":
             content[key] = _dump_path(value)
         elif isinstance(value, StrEnum):
@@ -103,7 +103,7 @@ def _dump_value(value: Any) -> Any:
         return list(map(_dump_value, value))
     if isinstance(value, str) or not is_dataclass(value):
         return to_json_value(value)
-    return dump_record(value)
+    return dump_dataclass(value)
 
 
 @cache
@@ -120,19 +120,21 @@ def _list_fields(cls: Any) -> list[_StoredField]:
 
 
 _StoredPath = Annotated[str, AfterValidator(parse_path)]
-StoredActor = Annotated[ChangeActor, Record()]
-StoredMissingAuthor = Annotated[MissingAuthor, Record()]
-StoredStatus = Annotated[FindingStatus, Record(who=StoredActor, missing_author=StoredMissingAuthor)]
-StoredSuppression = Annotated[Suppression, Record()]
-StoredOrigin = Annotated[StateOrigin, Record()]
-StoredPolicy = Annotated[DriftPolicy, Record()]
-StoredResource = Annotated[ResourceResult, Record(gaps=tuple[Annotated[Gap, Record(path=_StoredPath)], ...])]
+StoredActor = Annotated[ChangeActor, StoredDataclass()]
+StoredMissingAuthor = Annotated[MissingAuthor, StoredDataclass()]
+StoredStatus = Annotated[FindingStatus, StoredDataclass(who=StoredActor, missing_author=StoredMissingAuthor)]
+StoredSuppression = Annotated[Suppression, StoredDataclass()]
+StoredOrigin = Annotated[StateOrigin, StoredDataclass()]
+StoredPolicy = Annotated[DriftPolicy, StoredDataclass()]
+StoredResource = Annotated[
+    ResourceResult, StoredDataclass(gaps=tuple[Annotated[Gap, StoredDataclass(path=_StoredPath)], ...])
+]
 StoredFinding = Annotated[
     Finding,
-    Record(
+    StoredDataclass(
         path=_StoredPath,
-        fields=tuple[Annotated[ChangedField, Record()], ...],
-        severity=Annotated[Severity, Record()],
+        fields=tuple[Annotated[ChangedField, StoredDataclass()], ...],
+        severity=Annotated[Severity, StoredDataclass()],
         suppression=StoredSuppression,
         status=StoredStatus,
     ),
