@@ -17,7 +17,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.notifications.causes import Hold, compute_id
-from driftwarden.notifications.claims import claim_record
+from driftwarden.notifications.claims import claim_facts
 from driftwarden.notifications.holds import CAUSE_INTERVAL
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_stack_path, parse_stack_paths
@@ -35,11 +35,11 @@ def send_requested_alerts(batch: Mapping[str, Any], environment: FleetEnvironmen
         PublishError: An alert was not sent or recorded. SQS redelivers the batch.
     """
     requests = []
-    for record in batch["Records"]:
+    for message in batch["Records"]:
         try:
-            requests.append(AlertRequest.model_validate_json(record["body"]))
+            requests.append(AlertRequest.model_validate_json(message["body"]))
         except ValidationError:
-            logger.warning("Dropped an invalid SQS message", extra={"messageId": record.get("messageId")})
+            logger.warning("Dropped an invalid SQS message", extra={"messageId": message.get("messageId")})
 
     senders = []
     for fleet, own in group_by(requests, lambda request: request.fleet).items():
@@ -70,22 +70,22 @@ def _send_requested(request: AlertRequest, environment: FleetEnvironment) -> Fle
     state, error = locate_alert_state(bucket, request.fleet).store_facts(lambda unchanged: unchanged)
     if error:
         sender.errors.append(log_error(error))
-    claimed = claim_record(state, now)
+    claimed = claim_facts(state, now)
     if claimed is None:
         queue_alerts(get_default_clients(), queue, request, _RETRY_DELAY)
         return sender
-    stacks = parse_stack_paths((*request.stacks, *claimed.record.waiting_stacks))
+    stacks = parse_stack_paths((*request.stacks, *claimed.content.waiting_stacks))
     updates = sender.stacks.load_updates(sorted(stacks.intersection(m.stack_id for m in inventory.members)))
     claimed = sender.track_outages(claimed)
     # The fleet's other problems wait for the end of the run that found them.
-    own_updates = list_updates(claimed.record, now, routes=sender.routes)
+    own_updates = list_updates(claimed.content, now, routes=sender.routes)
     updates += (update for update in own_updates if update.cause.kind == "account")
     manual = parse_stack_paths(request.manual_stacks)
     outcome = sender.send(claimed, updates, replace(sender.situation, is_run=False, manual_stacks=manual))
 
     # Request another delivery for the time when the first held cause may be sent again.
     if causes := {update.cause for update in outcome.held if update.hold is Hold.SAME_CAUSE}:
-        sent_at = min(claimed.record.sent.recent_causes[compute_id(*cause)] for cause in causes)
+        sent_at = min(claimed.content.sent.recent_causes[compute_id(*cause)] for cause in causes)
         delay = parse_timestamp(sent_at) + CAUSE_INTERVAL - parse_timestamp(now)
         held = manual.intersection(update.stack for update in outcome.held)
         retry = AlertRequest(fleet=request.fleet, manual_stacks=sorted(map(build_stack_path, held)))

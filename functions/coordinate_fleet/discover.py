@@ -31,7 +31,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp, parse_times
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
-from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.fleet.discovery.comparison import InventoryChanges, refresh_inventory
 from driftwarden.fleet.discovery.inventory import (
@@ -109,7 +109,7 @@ def _add_placeholders(stacks: StackInventory, unmanaged: StackInventory) -> Stac
     return stacks.model_copy(update=update)
 
 
-def _choose_settings(rules: RuleRecord | None, previous: StackInventory) -> _RuleSettings:
+def _choose_settings(rules: RuleFileFacts | None, previous: StackInventory) -> _RuleSettings:
     """Return the settings of the rule file, or those of the previous run if the file is unavailable."""
     now = datetime.now(UTC)
     if rules is None:
@@ -183,7 +183,7 @@ def _store_problems(
     if error:
         log_error(error)
         sender = FleetSender(environment, event.settings, changes.inventory, now)
-        updates = list_updates(state.record, now, routes=sender.routes)
+        updates = list_updates(state.content, now, routes=sender.routes)
         sender.send(state, [u for u in updates if u.change != "unchanged"], sender.situation)
 
 
@@ -207,8 +207,8 @@ def _omit_skipped(
     return replace(listing, refs=refs)
 
 
-def _record_rule_file(event: FleetEvent, environment: FleetEnvironment) -> RuleRecord | None:
-    """Record the file's changes and return its record, or None if it could not be read or recorded."""
+def _record_rule_file(event: FleetEvent, environment: FleetEnvironment) -> RuleFileFacts | None:
+    """Record the file's changes and return its facts, or None if it could not be read or recorded."""
     if not environment.control_bucket:
         return None
     recorder = RuleChangeRecorder(
@@ -220,7 +220,7 @@ def _record_rule_file(event: FleetEvent, environment: FleetEnvironment) -> RuleR
         now=datetime.now(UTC),
     )
     try:
-        return recorder.record(recorder.control.load_rule_file()).record
+        return recorder.record_changes(recorder.control.load_rule_file()).content
     except DriftwardenError as error:
         logger.error("The next run checks the exclusions again: %s", error)
         return None

@@ -14,11 +14,11 @@ from coordinate_fleet.sender import FleetSender
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.health.outage import list_outage_stacks
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.fleet.report.document import StackRow
-from driftwarden.notifications.claims import claim_record
+from driftwarden.notifications.claims import claim_facts
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_stack_path, parse_stack_paths
 
@@ -27,7 +27,7 @@ _SHORT_LIFE: Final = timedelta(days=7)
 
 def send_run_alerts(
     sender: FleetSender,
-    state: StoredRecord[AlertState],
+    state: StoredFacts[AlertState],
     inventory: StackInventory,
     rows: Sequence[StackRow],
     previous: Collection[StackId],
@@ -46,29 +46,29 @@ def send_run_alerts(
     """
     now = sender.situation.now
     sender.send_rule_changes(inventory.listed_at)
-    claimed = claim_record(state, now, takes_over=True) or state
+    claimed = claim_facts(state, now, takes_over=True) or state
     stacks = {row.stack_id for row in rows}
 
     departed = {*previous, *(member.stack_id for member in inventory.destroyed)} - stacks
     due = [
         *(row.stack_id for row in rows if row.alert_due),
         *sorted(departed),
-        *sorted(parse_stack_paths((*state.record.unsent_stacks, *state.record.waiting_stacks))),
-        *_list_incident_stacks(claimed.record, rows),
+        *sorted(parse_stack_paths((*state.content.unsent_stacks, *state.content.waiting_stacks))),
+        *_list_incident_stacks(claimed.content, rows),
         # A recovery is no update of its stack. A row without a scan may have an oversized history.
-        *sorted(list_outage_stacks(claimed.record) - {row.stack_id for row in rows if not row.updated_at}),
+        *sorted(list_outage_stacks(claimed.content) - {row.stack_id for row in rows if not row.updated_at}),
     ]
     updates = sender.stacks.load_updates(due)
     if sender.situation.settings.every_scan:
         updates += sender.stacks.load_updates(row.stack_id for row in rows if row.levels)
     claimed = sender.track_outages(claimed)
-    updates = list_updates(claimed.record, now, routes=sender.routes) + updates
+    updates = list_updates(claimed.content, now, routes=sender.routes) + updates
 
     destroyed = {row.stack_id for row in rows if row.destroyed_at}
     situation = replace(
         sender.situation,
         run_started=inventory.listed_at,
-        initial_stacks=parse_stack_paths(state.record.initial_stacks) & stacks,
+        initial_stacks=parse_stack_paths(state.content.initial_stacks) & stacks,
         watched_stacks={stack for stack in stacks - destroyed if not stack.ref.is_placeholder},
         short_lived=_find_short_lived(inventory, destroyed, now),
     )

@@ -20,7 +20,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.findings.schedule import is_scan_due
 from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.discovery.comparison import InventoryChanges
@@ -62,7 +62,7 @@ def plan_scans(
     event: FleetEvent,
     bucket: ReportBucket,
     changes: InventoryChanges,
-    rules: RuleRecord | None,
+    rules: RuleFileFacts | None,
     observe: Callable[[FindingHistory], None] = lambda _: None,
 ) -> tuple[list[DueScan], StackInventory]:
     """Return the due scans, and the inventory with what the next run needs. A manual run scans all stacks.
@@ -93,7 +93,7 @@ class _ScanPlanner:
     """Decides which scan each stack of one run needs."""
 
     def __init__(
-        self, event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges, rules: RuleRecord | None
+        self, event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges, rules: RuleFileFacts | None
     ) -> None:
         self._bucket = bucket
         self._rules = rules
@@ -150,13 +150,13 @@ def _plan_last_scan(member: FleetMember, history: FindingHistory | None) -> DueS
 def _load_history(bucket: ReportBucket, stack: StackId) -> FindingHistory | None:
     """Return None if S3 fails, so that one history cannot stop the run."""
     try:
-        return load_history(bucket, stack).record
+        return load_history(bucket, stack).content
     except PublishError as error:
         logger.warning("%s", error)
         return None
 
 
-def _needs_current_rules(history: FindingHistory, rules: RuleRecord | None) -> bool:
+def _needs_current_rules(history: FindingHistory, rules: RuleFileFacts | None) -> bool:
     """Return whether a change of the control bucket's rule file cannot wait for the stack's daily scan."""
     if rules is None or history.source is SourceKind.CDKD:
         return False

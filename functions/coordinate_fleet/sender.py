@@ -18,10 +18,10 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.findings.health.outage import OutageTracker, StackHealth, list_outage_stacks
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.sent import Incident
-from driftwarden.findings.notices.rules import RuleRecord
-from driftwarden.findings.storage.store import StoredRecord, load_history, locate_record
+from driftwarden.findings.notices.rules import RuleFileFacts
+from driftwarden.findings.storage.store import StoredFacts, load_history, locate_facts
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.fleet.settings import ScannerSettings
@@ -33,13 +33,13 @@ from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key, build_stack_path
+from driftwarden.reports.storage.keys import RULE_FILE_FACTS, build_fleet_key, build_stack_path
 from runtime.function import log_error, logger
 from runtime.metrics import report_missing_subscriber
 
 _CACHED_HISTORIES: Final = 128
 """A larger delivery loads a history again to show or record it, instead of keeping them all in memory."""
-R = TypeVar("R", bound=FactRecord)
+F = TypeVar("F", bound=Facts)
 
 _OWNERS_PER_ACCOUNT: Final = 200
 """An account could otherwise cause any number of requests by inventing owner tags."""
@@ -72,25 +72,27 @@ class FleetSender:
         self.stacks = StackUpdateLoader(inventory, self._context, cache(has_topic), now, self.errors.append)
 
     def send_rule_changes(self, run_started: str = "") -> None:
-        """Deliver the notices in the records of all rule files. A run also ends their earlier incidents."""
+        """Deliver the notices of all rule files. A run also ends their earlier incidents."""
         situation = replace(self.situation, fleet="", is_run=bool(run_started), run_started=run_started)
 
         def send(key: str) -> None:
-            # The scan that next reads the file replaces a corrupt record.
-            stored = locate_record(self._bucket, key, RuleRecord(uri="", changed_at="", rules={}), "").load()
+            # The scan that next reads the file replaces a corrupt object.
+            stored = locate_facts(
+                self._bucket, key, RuleFileFacts(uri="", changed_at="", rules={}), ""
+            ).load()
             self._report(deliver_shared(stored, situation, self._context))
 
         try:
-            map_concurrently(send, [entry["Key"] for entry in self._bucket.list_objects(RULE_RECORDS)])
+            map_concurrently(send, [entry["Key"] for entry in self._bucket.list_objects(RULE_FILE_FACTS)])
         except PublishError as error:
             self.errors.append(log_error(error))
 
-    def track_outages(self, stored_state: StoredRecord[AlertState]) -> StoredRecord[AlertState]:
+    def track_outages(self, stored_state: StoredFacts[AlertState]) -> StoredFacts[AlertState]:
         """Apply the faults of the loaded stacks to the fleet's state. If S3 fails, each one alerts."""
         if not stored_state.is_saved:
             return stored_state
         situation = self.situation
-        before = list_outage_stacks(stored_state.record)
+        before = list_outage_stacks(stored_state.content)
         stacks = [self.stacks.health[stack] for stack in sorted(self.stacks.health)]
         # The problem that they cannot be listed already announces that their scans fail.
         unlisted = {health.stack for health in stacks if self.stacks.has_failed_unlisted(health)} - before
@@ -101,12 +103,12 @@ class FleetSender:
         except PublishError as error:
             self.errors.append(log_error(error))
             return stored_state
-        self._outage_stacks = before | unlisted | list_outage_stacks(stored_state.record)
+        self._outage_stacks = before | unlisted | list_outage_stacks(stored_state.content)
         return stored_state
 
     def send(
         self,
-        stored_state: StoredRecord[AlertState],
+        stored_state: StoredFacts[AlertState],
         updates: Iterable[Update],
         situation: Situation,
         finish: Callable[[AlertState, Collection[StackId]], AlertState] = lambda state, _: state,
@@ -122,7 +124,7 @@ class FleetSender:
         stored_state = self._adopt_incidents(stored_state)
         loaded: set[StackId | None] = set(self.stacks.health)
         if situation.is_run:
-            loaded.add(None)  # The fleet's own record.
+            loaded.add(None)  # The fleet's own facts.
         situation = replace(situation, loaded_stacks=loaded, outage_stacks=self._outage_stacks)
         outcome = self._report(deliver(stored_state, updates, situation, self._context))
         failed = outcome.unsent | self.stacks.unreadable
@@ -136,8 +138,8 @@ class FleetSender:
             return finish(state.model_copy(update=lists), failed)
 
         try:
-            if outcome.sender_record.is_saved:
-                outcome.sender_record.update(update)
+            if outcome.sender_facts.is_saved:
+                outcome.sender_facts.update(update)
         except PublishError as error:
             self.errors.append(log_error(error))
         return outcome
@@ -155,7 +157,7 @@ class FleetSender:
         paths.update(map(build_stack_path, added))
         return sorted(paths)
 
-    def _adopt_incidents(self, stored_state: StoredRecord[AlertState]) -> StoredRecord[AlertState]:
+    def _adopt_incidents(self, stored_state: StoredFacts[AlertState]) -> StoredFacts[AlertState]:
         """Move the incidents that were stored with their stacks while S3 failed into the fleet's state."""
 
         def add(state: AlertState) -> AlertState:
@@ -186,7 +188,7 @@ class FleetSender:
             return None
         return StoredReport(document, self._bucket.get_location(key))
 
-    def _report(self, outcome: DeliveryOutcome[R]) -> DeliveryOutcome[R]:
+    def _report(self, outcome: DeliveryOutcome[F]) -> DeliveryOutcome[F]:
         report_missing_subscriber([outcome], self._context.deployment)
         self.errors += outcome.failures
         return outcome
@@ -248,7 +250,7 @@ class StackUpdateLoader:
 
     def _load_stack(self, stack: StackId) -> list[Update]:
         try:
-            history = self._context.load_history(stack).record
+            history = self._context.load_history(stack).content
             owner = self._find_owner(stack, history.owner)
             updates = list_updates(history, self._now, owner, self._context.topics)
         except Exception as error:  # One stack's data must not stop the other stacks' alerts.

@@ -192,14 +192,14 @@ class PlaceholderPlanner:
                 update={"is_global_only": is_global_only}
             )
 
-        watchlist = locate_watchlist(self._bucket, stack).load().update(add_work).record
+        watchlist = locate_watchlist(self._bucket, stack).load().update(add_work).content
         search = due.model_copy(update={"windows": [], "retained": [], "omitted": watchlist.omitted})
         if watchlist.problem:
             search = self._name_gap(search, watchlist.waiting_since, watchlist.problem)
         if watchlist.needs_scan(self._now):
             return _Region(search, self._build_member(stack, _NEEDS_SCAN))
 
-        history = load_history(self._bucket, stack).record
+        history = load_history(self._bucket, stack).content
         previous = self._members.get(stack)
         if previous and history.updated_at < previous.due_since:  # The last scan left no result.
             return _Region(search, self._build_member(stack, _NEEDS_SCAN))

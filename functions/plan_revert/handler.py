@@ -134,7 +134,7 @@ def _refuse_ended_findings(
     missing = set(ids).difference(finding.id for finding in scan.report.findings)
     if not missing:
         return
-    tracked = load_history(environment.bucket, stack).record.findings_by_id
+    tracked = load_history(environment.bucket, stack).content.findings_by_id
     for finding_id in sorted(missing.intersection(tracked)):
         finding = tracked[finding_id]
         if finding.end_reason and not finding.suppression:

@@ -85,7 +85,7 @@ def _list_open_levels(outcome: RunOutcome, environment: GateEnvironment) -> list
     if outcome.verification or outcome.plan_id is None:
         return []
     try:
-        history = load_history(environment.bucket, outcome.stack_id).record
+        history = load_history(environment.bucket, outcome.stack_id).content
     except DriftwardenError:
         logger.exception("Failed to read the open findings")
         return []
@@ -187,12 +187,12 @@ def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) 
         plan = environment.audit_store.get_plan(outcome.ref, outcome.plan_id).plan
         paths = {(name, item.path) for name, item in plan.list_items() if name in verified_ids}
         stored = load_history(environment.bucket, plan.stack_id)
-        if stored.record.open_findings:
+        if stored.content.open_findings:
             stored.update(lambda history: mark_reverted(history, paths, outcome.ended_at))
     except DriftwardenError:
         logger.exception("Failed to mark findings as reverted")
     else:
-        _start_scan(environment, plan.stack_id, stored.record.scanner)
+        _start_scan(environment, plan.stack_id, stored.content.scanner)
 
 
 def _start_scan(environment: GateEnvironment, stack: StackId, scanner: str) -> None:

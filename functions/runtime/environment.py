@@ -13,7 +13,7 @@ from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.validation import describe_field, describe_problem
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.fleet.settings import LISTED_STACK_KEY, SETTINGS_ENV_VAR, ScannerSettings
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext, StoredReport
@@ -84,7 +84,7 @@ class DeploymentEnvironment(FunctionEnvironment):
         self,
         settings: ScannerSettings,
         name: str,
-        load_history: Callable[[StackId], StoredRecord[FindingHistory]],
+        load_history: Callable[[StackId], StoredFacts[FindingHistory]],
         load_report: Callable[[str], StoredReport | None],
     ) -> SenderContext:
         """Return the context of a listed stack or a fleet. See `SenderContext` for the arguments."""

@@ -11,9 +11,9 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.health.outage import OutageTracker, StackHealth
-from driftwarden.findings.model.facts import AccountRecord
+from driftwarden.findings.model.facts import AccountFacts
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import StoredRecord, locate_account_record
+from driftwarden.findings.storage.store import StoredFacts, locate_account_facts
 from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.delivery import deliver, deliver_shared
@@ -38,9 +38,9 @@ def send_alerts(
     """
     # A fleet can send only what is stored, so its scanner delivers a history that could not be saved.
     if context.event.fleet and scan.history.is_saved:
-        errors = _request_fleet_delivery(context, scan.history.record, rules)
+        errors = _request_fleet_delivery(context, scan.history.content, rules)
         return DeliveryOutcome(
-            sender_record=scan.history, errors=[*rules.errors, *errors], failures=[*rules.failures]
+            sender_facts=scan.history, errors=[*rules.errors, *errors], failures=[*rules.failures]
         )
     return _deliver_directly(context, scan, rules)
 
@@ -50,7 +50,7 @@ def _request_fleet_delivery(context: ScanContext, history: FindingHistory, rules
     event = context.event
     if event.is_part_of_run or not event.alerts_queue:
         return []
-    has_rule_changes = bool(rules.stored and rules.stored.record.pending_notices)
+    has_rule_changes = bool(rules.stored and rules.stored.content.pending_notices)
     if not has_rule_changes and not has_due_updates(history):
         return []
 
@@ -74,7 +74,7 @@ def _deliver_directly(
     history = scan.history
     situation = Situation(now=format_timestamp(datetime.now(UTC)), is_run=event.is_full_listed_scan)
     if event.is_manual:
-        situation = replace(situation, manual_stacks={history.record.stack_id})
+        situation = replace(situation, manual_stacks={history.content.stack_id})
 
     rule_files = []
     if not event.fleet:
@@ -82,7 +82,8 @@ def _deliver_directly(
         rule_files = [rules, control_rules]
         situation = replace(situation, settings=load_alert_settings(context, control_rules))
 
-    # A scanner may not read its earlier reports, so this one stands in for them.
+    # The scanner's role may write reports, but not read them. An alert that an earlier scan could not send
+    # therefore takes its values from this scan's report.
     sender = context.environment.create_sender(event, event.stack, lambda _: history, lambda _: scan.report)
     # The scanners of all listed stacks share a rule file, and start at about the same time. One must not end
     # the incident that another has just opened.
@@ -95,18 +96,18 @@ def _deliver_directly(
     account_error = None
     if not event.fleet:
         account, account_error = _store_outages(context, scan, sender)
-    # Without a stored record, the outage would alert in every scan, and its incident would never end.
+    # Without stored facts, the outage would alert in every scan, and its incident would never end.
     if account and account.is_saved:
-        situation = replace(situation, outage_stacks={history.record.stack_id})
+        situation = replace(situation, outage_stacks={history.content.stack_id})
     if situation.settings.every_scan and situation.is_run and scan.report.document.exit_status != CLEAN:
-        situation = replace(situation, scan_result=describe_scan_result(history.record, situation.now))
-    updates = list_updates(history.record, situation.now, history.record.owner, sender.topics)
+        situation = replace(situation, scan_result=describe_scan_result(history.content, situation.now))
+    updates = list_updates(history.content, situation.now, history.record.owner, sender.topics)
     outcome = deliver(history, updates, situation, replace(sender, page=scan.report.location), account)
 
     if account_error:
         outcome.errors.append(log_error(account_error))
     elif account:
-        # Last, because another scanner could fill this record with messages that delay the stack's own.
+        # Last, because another scanner could fill the account's facts with messages that delay the stack's own.
         account_sender = replace(sender, name=context.stack.account)
         shared_outcomes += _deliver_account(account, situation.now, account_sender)
     report_missing_subscriber([*shared_outcomes, outcome], context.environment.deployment)
@@ -121,10 +122,10 @@ def _deliver_directly(
 
 def _store_outages(
     context: ScanContext, scan: StoredScan, sender: SenderContext
-) -> tuple[StoredRecord[AccountRecord], PublishError | None]:
-    """Apply a listed stack's scan to the record that it shares, and return that with any error of S3."""
+) -> tuple[StoredFacts[AccountFacts], PublishError | None]:
+    """Apply a listed stack's scan to the facts that it shares, and return those with any error of S3."""
     role_arn = context.event.role_arn
-    history = scan.history.record
+    history = scan.history.content
     # Without a topic, an owner's copy would reach the shared topic, which gets the outage itself.
     owner = ""
     if history.faults and sender.has_owner_topic(history.owner):
@@ -134,16 +135,16 @@ def _store_outages(
         scope = role_arn.rpartition("/")[2]
     health = StackHealth.from_history(history, owner)
     tracker = OutageTracker([health], scope=scope, now=history.updated_at, is_fleet=False)
-    return locate_account_record(context.bucket, context.stack, role_arn).store_facts(tracker.track)
+    return locate_account_facts(context.bucket, context.stack, role_arn).store_facts(tracker.track)
 
 
 def _deliver_account(
-    account: StoredRecord[AccountRecord], now: str, sender: SenderContext
-) -> list[DeliveryOutcome[AccountRecord]]:
-    """Deliver what is due in the shared record, and return the outcome of each delivery."""
+    account: StoredFacts[AccountFacts], now: str, sender: SenderContext
+) -> list[DeliveryOutcome[AccountFacts]]:
+    """Deliver what is due in the shared facts, and return the outcome of each delivery."""
     situation = Situation(now=now)
     first = deliver_shared(account, situation, sender)
     if first.errors or not first.sent:
         return [first]
     # Other scanners leave their news to the one that is sending, and the next scan may be hours away.
-    return [first, deliver_shared(first.sender_record, situation, sender)]
+    return [first, deliver_shared(first.sender_facts, situation, sender)]

@@ -38,7 +38,7 @@ class Comparison:
     Attributes:
         owner: None keeps the owner that the finding history has.
         author_finder: None if the scan failed. It has the clients of the stack's account.
-        rules: The record of the rule file that the scan used.
+        rules: The rule file that the scan used, with its facts.
         nested_stacks: Those that the full scan of a listed stack found, even if it failed.
     """
 

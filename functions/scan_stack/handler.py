@@ -83,9 +83,9 @@ def _scan_message(
     batch: dict[str, Any], invocation: LambdaInvocation, environment: ScannerEnvironment
 ) -> dict[str, Any]:
     """Postpone a failed scan. Left in the queue, it would delay all scans of its account."""
-    (record,) = batch["Records"]
+    (message,) = batch["Records"]
     try:
-        event = parse_event(json.loads(record["body"]), environment)
+        event = parse_event(json.loads(message["body"]), environment)
     except StackNotWatched as error:  # The stack has left its fleet since the event.
         return {"skipped": str(error)}
     try:

@@ -103,7 +103,7 @@ def check_scan_needed(context: ScanContext) -> None:
         raise ScanSkipped(reason="the fleet is out of time, so it scans this stack first the next time")
     can_wait = event.has_events or event.scan_interval_minutes <= _MAX_WAIT_MINUTES
     is_new_event = event.is_event_scan and not event.postponed
-    if is_new_event and can_wait and load_history(bucket, stack).record.quiet_scans >= MAX_QUIET_SCANS:
+    if is_new_event and can_wait and load_history(bucket, stack).content.quiet_scans >= MAX_QUIET_SCANS:
         raise ScanSkipped(
             reason="recent events changed nothing, so these wait for the next scheduled scan",
             waits_for_run=True,
@@ -119,7 +119,7 @@ def follows_revert(context: ScanContext) -> bool:
     if not context.event.is_manual:
         return False
     try:
-        history = load_history(context.bucket, context.stack).record
+        history = load_history(context.bucket, context.stack).content
     except DriftwardenError as error:
         logger.warning("%s", error)
         return False
@@ -147,7 +147,7 @@ def _note_waiting_event(context: ScanContext, reason: str) -> None:
     note = {"waiting_event": f"An edit that CloudTrail reported at {at} was not scanned: {reason}."}
     try:
         stored = load_history(context.bucket, context.stack)
-        if stored.record.updated_at and not stored.record.waiting_event:
+        if stored.content.updated_at and not stored.content.waiting_event:
             stored.update(lambda history: history.model_copy(update=note))
     except PublishError as error:
         logger.warning("%s", error)

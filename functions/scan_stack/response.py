@@ -26,7 +26,7 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
     """
     document = stored.report.document
     location = stored.report.location
-    history = stored.history.record
+    history = stored.history.content
     errors = [*stored.errors, *alerts.errors]
     has_output_failed = bool(stored.failures or alerts.failures)
     if document.error and not document.destroyed:

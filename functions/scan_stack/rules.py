@@ -10,11 +10,11 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.rule_file import RuleFile
-from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.findings.notices.trusted_accounts import build_trust_notices
-from driftwarden.findings.storage.store import StoredRecord, load_history, locate_record
+from driftwarden.findings.storage.store import StoredFacts, load_history, locate_facts
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import build_corrupt_prefix, build_rule_record_key
+from driftwarden.reports.storage.keys import build_corrupt_prefix, build_rule_facts_key
 from driftwarden.scan.evaluate.rule_changes import RuleChangeRecorder
 from driftwarden.state.control import ControlStore, open_control_store
 from driftwarden.state.keys import ControlKeys
@@ -24,10 +24,10 @@ from scan_stack.context import ScanContext
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordedRules:
-    """A rule file and its record, or the redacted error that kept it from being read or recorded."""
+    """A rule file and its facts, or the redacted error that kept it from being read or recorded."""
 
     file: RuleFile | None = None
-    stored: StoredRecord[RuleRecord] | None = None
+    stored: StoredFacts[RuleFileFacts] | None = None
     errors: tuple[str, ...] = ()
 
     @property
@@ -54,7 +54,7 @@ def record_rules(
     try:
         history = None
         if has_stack_rules:
-            history = load_history(context.bucket, context.stack).record
+            history = load_history(context.bucket, context.stack).content
         recorder = RuleChangeRecorder(
             bucket=context.bucket,
             control=control,
@@ -63,7 +63,7 @@ def record_rules(
             redactor=redactor,
             now=datetime.now(UTC),
         )
-        return RecordedRules(file=file, stored=recorder.record(file))
+        return RecordedRules(file=file, stored=recorder.record_changes(file))
     except DriftwardenError as error:
         return RecordedRules(file=file, errors=(log_error(error),))
 
@@ -73,20 +73,20 @@ def record_trusted_accounts(
 ) -> tuple[RecordedRules, ScanReport]:
     """Queue a page for each entry of `trusted_accounts` that first lowers a critical finding.
 
-    The page goes into the file's record, which all stacks share. If that fails, it goes into the report,
+    The page goes into the file's facts, which all stacks share. If that fails, it goes into the report,
     because the next scan will not see the edit as new.
     """
     accounts = {account for finding in document.findings for account in finding.lowered_by}
     if rules.stored:
-        accounts.difference_update(rules.stored.record.paged_accounts)
+        accounts.difference_update(rules.stored.content.paged_accounts)
     if not accounts:
         return rules, document
 
     notices = {}
     try:
-        notices = build_trust_notices(load_history(context.bucket, context.stack).record, document)
+        notices = build_trust_notices(load_history(context.bucket, context.stack).content, document)
         if rules.stored:
-            stored = rules.stored.update(lambda record: record.add_trust_notices(notices))
+            stored = rules.stored.update(lambda facts: facts.add_trust_notices(notices))
             return replace(rules, stored=stored), document
     except DriftwardenError as error:
         rules = replace(rules, errors=(*rules.errors, log_error(error)))
@@ -120,11 +120,11 @@ def load_alert_settings(context: ScanContext, control_rules: RecordedRules) -> A
     if control_rules.file:
         return control_rules.file.alerts
     uri = f"s3://{context.environment.control_bucket}/{ControlKeys.ignore_rules}"
-    empty = RuleRecord(uri=uri, changed_at="", rules={})
+    empty = RuleFileFacts(uri=uri, changed_at="", rules={})
     prefix = build_corrupt_prefix(context.stack)
     try:
-        record = locate_record(context.bucket, build_rule_record_key(uri), empty, prefix).load().record
+        facts = locate_facts(context.bucket, build_rule_facts_key(uri), empty, prefix).load().content
     except DriftwardenError as error:
         log_error(error)
         return AlertSettings()
-    return AlertSettings(every_scan=record.alert_settings.every_scan)
+    return AlertSettings(every_scan=facts.alert_settings.every_scan)

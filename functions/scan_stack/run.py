@@ -17,7 +17,7 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.model import StackRef
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.sent import SentLog
 from driftwarden.findings.storage.scan_lease import (
     NOTHING_UNSAVED,
     LeaseAcquired,
@@ -104,12 +104,12 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
         unsaved = _collect_unsaved(unsaved, stored, alerts)
         document = stored.report.document
         _save_snapshot(snapshots, document)
-        schedule_rescan(context.event, document, stored.history.record)
+        schedule_rescan(context.event, document, stored.history.content)
     finally:
         _release_lease(context, held, unsaved)
     _emit_metrics(context, document)
     is_recorded = not (stored.errors or alerts.errors)
-    track_nested_stacks(context, document, stored.history.record, nested, is_recorded=is_recorded)
+    track_nested_stacks(context, document, stored.history.content, nested, is_recorded=is_recorded)
     return build_response(stored, alerts)
 
 
@@ -200,7 +200,7 @@ def _collect_unsaved(
     previous: UnsavedUpdates, scan: StoredScan, alerts: DeliveryOutcome[FindingHistory]
 ) -> UnsavedUpdates:
     """Return what the next scan must add to the history. `previous` is what this scan had to add."""
-    history = scan.history.record
+    history = scan.history.content
     notices: list[Notice] = []
     if scan.report.document.is_partial:  # Only a full scan adds them to the history.
         notices.extend(previous.notices)
@@ -221,5 +221,5 @@ def _collect_unsaved(
     return UnsavedUpdates(
         notices=tuple(dict.fromkeys(notices)),
         findings=tuple(findings.values()),
-        sent=SentRecord(sinks=sinks, incidents=alerts.unsaved_incidents),
+        sent=SentLog(sinks=sinks, incidents=alerts.unsaved_incidents),
     )

@@ -14,7 +14,7 @@ from driftwarden.core.errors import PublishError
 from driftwarden.findings.log.objects import write_events
 from driftwarden.findings.model.facts import Problem, build_delivery_problem
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.saving import CHAT
 from driftwarden.notifications.sinks.updates import mark_delivered
 from driftwarden.reports.document import ScanReport
@@ -49,11 +49,11 @@ def export_findings(context: ScanContext, comparison: Comparison, scan: StoredSc
     errors = list(scan.failures)
     logged = _write_event_log(context, history, errors)
 
-    def record_exports(record: FindingHistory) -> FindingHistory:
-        record = mark_delivered(record, delivered)
-        record = _track_sink_problems(record, failures, scan.report.document)
-        pending = {name: body for name, body in record.pending_events.items() if name not in logged}
-        return record.model_copy(update={"pending_events": pending})
+    def record_exports(exported: FindingHistory) -> FindingHistory:
+        exported = mark_delivered(exported, delivered)
+        exported = _track_sink_problems(exported, failures, scan.report.document)
+        pending = {name: body for name, body in exported.pending_events.items() if name not in logged}
+        return exported.model_copy(update={"pending_events": pending})
 
     if history.is_saved:
         try:
@@ -62,17 +62,17 @@ def export_findings(context: ScanContext, comparison: Comparison, scan: StoredSc
             errors.append(log_error(error))
 
     # The scan lease passes what the sinks received to the next scan.
-    in_memory = replace(history, record=record_exports(history.record))
+    in_memory = replace(history, content=record_exports(history.content))
     return replace(scan, history=in_memory, failures=tuple(errors), has_unsaved_findings=True)
 
 
 def _write_event_log(
-    context: ScanContext, history: StoredRecord[FindingHistory], errors: list[str]
+    context: ScanContext, history: StoredFacts[FindingHistory], errors: list[str]
 ) -> set[str]:
     """Write the pending events and return their names. If that fails, add to `errors` and return none."""
     if not history.is_saved:
         return set()  # The next scan derives the same events again.
-    events = history.record.pending_events
+    events = history.content.pending_events
     try:
         write_events(context.bucket, SCAN_LOG, context.stack, events)
     except PublishError as error:

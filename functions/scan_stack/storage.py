@@ -12,7 +12,7 @@ from driftwarden.findings.lifecycle import apply_scan, restore_findings
 from driftwarden.findings.log.outbox import queue_events
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.scan_lease import UnsavedUpdates
-from driftwarden.findings.storage.store import StoredRecord, locate_history
+from driftwarden.findings.storage.store import StoredFacts, locate_history
 from driftwarden.findings.tracking.destroyed import detect_destroyed
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.findings.tracking.moves import list_previously_suppressed
@@ -40,7 +40,7 @@ class StoredScan:
         has_unsaved_findings: The stored history lacks this scan, or what the sinks received.
     """
 
-    history: StoredRecord[FindingHistory]
+    history: StoredFacts[FindingHistory]
     report: StoredReport
     failures: tuple[str, ...]
     sink_errors: tuple[str, ...] = ()
@@ -78,16 +78,16 @@ def store_scan(
 
     empty = locate_history(bucket, context.stack)
     before = _try_s3(empty.load, errors) or replace(empty, is_saved=False)
-    evidence = ScanEvidence(detect_destroyed(document, before.record), comparison.inputs)
+    evidence = ScanEvidence(detect_destroyed(document, before.content), comparison.inputs)
     update = _prepare_history_update(
-        context, comparison, before.record, evidence, nested=nested, unsaved=unsaved
+        context, comparison, before.content, evidence, nested=nested, unsaved=unsaved
     )
     history = _save_history(before, update, errors)
     if comparison.author_finder and comparison.author_finder.events.error:
         logger.warning("Could not attribute the changes: %s", comparison.author_finder.events.error)
 
-    document = _add_history(evidence.document, history.record)
-    report, page_error = _store_report(context, document, history.record)
+    document = _add_history(evidence.document, history.content)
+    report, page_error = _store_report(context, document, history.content)
     if may_replace_latest:
         _try_s3(partial(bucket.store_latest, report.document), errors)
 
@@ -128,12 +128,12 @@ def _prepare_history_update(
 
 
 def _save_history(
-    before: StoredRecord[FindingHistory],
+    before: StoredFacts[FindingHistory],
     update: Callable[[FindingHistory], FindingHistory],
     errors: list[str],
-) -> StoredRecord[FindingHistory]:
+) -> StoredFacts[FindingHistory]:
     """Return the updated history. If S3 fails, add to `errors`, and update it only in memory."""
-    history = before.record
+    history = before.content
     if before.is_saved:
         try:
             return before.update(update)
@@ -143,7 +143,7 @@ def _save_history(
             is_from_newer_release = before.error is not None and before.error.is_newer
             if is_from_newer_release:
                 history = history.add_notices([Notice(kind="historyNotSaved", message=message)])
-    return replace(before, record=update(history), is_saved=False)
+    return replace(before, content=update(history), is_saved=False)
 
 
 def _render_page(context: ScanContext, document: ScanReport, history: FindingHistory) -> bytes | None:

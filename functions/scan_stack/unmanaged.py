@@ -10,7 +10,7 @@ from functools import partial
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.rules.ignore_rules import RuleUsage
-from driftwarden.findings.storage.store import StoredRecord, load_history
+from driftwarden.findings.storage.store import StoredFacts, load_history
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.read.access import ReadAccess
@@ -53,9 +53,9 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
     rate_limiter = RateLimiter(deadline - quarter / 2, share=BACKGROUND_SHARE * event.quota_share)
 
     # 1. Decide which resources belong to no stack. A partial scan only reads the known ones again.
-    history = load_history(bucket, context.stack).record
+    history = load_history(bucket, context.stack).content
     stored = locate_watchlist(bucket, context.stack).load()
-    watchlist = restore_resources(stored.record, history)
+    watchlist = restore_resources(stored.content, history)
     owners = OwnerSearch(
         access=ReadAccess(region=event.region, clients=clients, rate_limiter=rate_limiter),
         state_bucket=event.state_bucket,
@@ -93,7 +93,7 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
 
     # 3. Drop those that are gone, imported or too many.
     surplus = rating.list_surplus(resources, report)
-    departures = rating.find_departures(report, owners.owners, surplus, stored.record.resources)
+    departures = rating.find_departures(report, owners.owners, surplus, stored.content.resources)
     _save_watchlist(stored, _record_scan(watchlist, report, departures, len(surplus)))
     if watchlist.problem:
         report = replace(report, warnings=(*report.warnings, watchlist.problem))
@@ -127,9 +127,9 @@ def _record_scan(
     return watchlist.model_copy(update={"resources": resources, "omitted": omitted})
 
 
-def _save_watchlist(stored: StoredRecord[Watchlist], scanned: Watchlist) -> None:
+def _save_watchlist(stored: StoredFacts[Watchlist], scanned: Watchlist) -> None:
     """Save the scan's list, with whatever a run has added since the scan loaded it."""
-    loaded = stored.record
+    loaded = stored.content
 
     def merge(current: Watchlist) -> Watchlist:
         windows = set(current.windows).difference(loaded.windows)

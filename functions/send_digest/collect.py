@@ -12,7 +12,7 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import locate_history
@@ -68,8 +68,8 @@ class DigestCollector:
         self.unreadable: list[str] = []
         self._environment = environment
         self._bucket = environment.bucket
-        self._received = {name: set(record.batches) for name, record in state.recipients.items()}
-        self._listed = {name: set(record.critical_values) for name, record in state.recipients.items()}
+        self._received = {name: set(log.batches) for name, log in state.recipients.items()}
+        self._listed = {name: set(log.critical_values) for name, log in state.recipients.items()}
         self._owners: dict[StackId, str] = {}  # Has each member of a fleet.
         self._has_all_members = True
         self._scanned: set[StackId] = set()
@@ -194,8 +194,8 @@ class DigestCollector:
             else:
                 self._add_problems(state, None, "")
 
-    def _add_problems(self, record: FactRecord, stack: StackId | None, owner: str) -> None:
-        for problem in iter_open_problems(record, stack):
+    def _add_problems(self, facts: Facts, stack: StackId | None, owner: str) -> None:
+        for problem in iter_open_problems(facts, stack):
             for recipient in self._select_recipients(owner):
                 self.digests[recipient].problems.append(problem)
 

@@ -21,7 +21,7 @@ from driftwarden.reports.storage.keys import (
     build_latest_key,
     build_lease_key,
     build_resource_index_key,
-    build_rule_record_key,
+    build_rule_facts_key,
     build_snapshot_backup_key,
     build_snapshot_key,
 )
@@ -94,9 +94,7 @@ def build_output_statements(
         history_arns.append(f"{outputs.reports}/{build_resource_index_key(stack)}")
     yield _allow("UpdateHistoryAndSnapshot", ["s3:GetObject", "s3:PutObject"], history_arns)
 
-    records = (
-        f"{outputs.reports}/{build_rule_record_key(uri)}" for uri in _list_rule_files(watched, outputs)
-    )
+    records = (f"{outputs.reports}/{build_rule_facts_key(uri)}" for uri in _list_rule_files(watched, outputs))
     shared_arns = [get_ownership_arn(watched, outputs), *records]
     yield _allow("UpdateShared", ["s3:GetObject", "s3:PutObject"], shared_arns)
     yield _allow_snapshot_key(watched, outputs)

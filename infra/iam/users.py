@@ -20,7 +20,7 @@ from driftwarden.reports.storage.keys import (
     LATEST,
     PAGES,
     REPORTS,
-    RULE_RECORDS,
+    RULE_FILE_FACTS,
 )
 from driftwarden.state.keys import ControlKeys, StateKeys
 
@@ -30,7 +30,7 @@ from .nag import suppress_all_resources, suppress_wildcard_arns
 from .names import build_name_pattern
 from .principals import allow_key_use
 
-_VIEWED_PREFIXES: Final = (REPORTS, PAGES, LATEST, HISTORIES, EVENTS, FLEETS, ACCOUNTS, RULE_RECORDS)
+_VIEWED_PREFIXES: Final = (REPORTS, PAGES, LATEST, HISTORIES, EVENTS, FLEETS, ACCOUNTS, RULE_FILE_FACTS)
 """Not the task tokens, the snapshots or the declarations of other stacks."""
 _MAX_STATE_LOCATIONS: Final = 1
 """A second state bucket or prefix can exceed the size of a managed policy."""

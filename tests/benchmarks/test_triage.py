@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.formats import html
@@ -38,8 +38,8 @@ PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
     ("severity", StackEvaluator, "evaluate"),
     ("snapshot", SnapshotStore, "compare"),
     ("snapshot", SnapshotStore, "save"),
-    ("history", StoredRecord, "load"),
-    ("history", StoredRecord, "update"),
+    ("history", StoredFacts, "load"),
+    ("history", StoredFacts, "update"),
     ("history", storage, "apply_scan"),
     ("history", storage, "_add_history"),
     ("attribution", AuthorFinder, "find"),

@@ -85,7 +85,7 @@ def _sort_and_limit(findings: list[TrackedFinding], before: FindingHistory) -> l
 
 
 def restore_findings(history: FindingHistory, unsaved: Iterable[TrackedFinding]) -> FindingHistory:
-    """Add findings that were sent but not saved, so that their end is sent too. Newer records are kept."""
+    """Add findings that were sent but not saved, so that their end is sent too. Newer findings are kept."""
     findings = {finding.key: finding for finding in history.findings}
     for finding in unsaved:
         stored = findings.get(finding.key)

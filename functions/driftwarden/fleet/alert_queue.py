@@ -15,7 +15,7 @@ class AlertRequest(LenientModel):
     Attributes:
         stacks: As `build_stack_path` formats them. The stacks that already wait are considered too.
         manual_stacks: Those of them whose scan a person started.
-        has_rule_changes: The record of a rule file has notices.
+        has_rule_changes: A rule file has unsent notices.
     """
 
     fleet: str

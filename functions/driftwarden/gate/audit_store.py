@@ -114,7 +114,7 @@ class AuditStore:
     def get_open_findings(self, plan: PlanContent) -> dict[str, FindingDetails]:
         """Return the stack's open findings and authors, by id. Scanners write this, so only display it."""
         try:
-            history = load_history(self._bucket, plan.stack_id).record
+            history = load_history(self._bucket, plan.stack_id).content
         except PublishError:
             # This must not hold up a request.
             return {}
@@ -128,7 +128,7 @@ class AuditStore:
 
     def get_ended_findings(self, plan: PlanContent) -> EndedFindings:
         """Return the findings that ended since the plan was made. Without a history, none is known."""
-        return EndedFindings.from_history(plan, load_history(self._bucket, plan.stack_id).record)
+        return EndedFindings.from_history(plan, load_history(self._bucket, plan.stack_id).content)
 
     def put_decision(self, decision: Decision) -> Decision:
         """Store a run's decision unless one already exists.

@@ -117,8 +117,8 @@ class Update:
     Attributes:
         stack: None for a fact of a fleet, an account or a rule file.
         owner: Whose topic gets it; "" for the shared one.
-        id: Its key in `SentRecord`.
-        alert_record: What is recorded once it is sent. For an `unchanged` update, what was recorded.
+        id: Its key in `SentLog`.
+        sent_alert: What is recorded once it is sent. For an `unchanged` update, what was recorded.
         item: The problem or notice, or the value of a `transient` finding.
         hold: Why its own facts keep it from being sent.
         needs_no_message: Another alert announces it, such as that about a new rule. It is only recorded.
@@ -137,7 +137,7 @@ class Update:
     id: str
     change: Change
     cause: Cause
-    alert_record: SentAlert
+    sent_alert: SentAlert
     item: Problem | Notice | ConfirmedValue | None = None
     route: Route = Route.TOPIC
     hold: Hold | None = None
@@ -222,7 +222,7 @@ def format_topic(resource_type: str, printed_path: str) -> str:
 
 @lru_cache(maxsize=1024)
 def compute_id(*parts: object) -> str:
-    """Return a short key for `SentRecord`."""
+    """Return a short key for `SentLog`."""
     return hashlib.sha256(ascii([*map(str, parts)]).encode()).hexdigest()[:16]
 
 

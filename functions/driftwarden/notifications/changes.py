@@ -47,7 +47,8 @@ class FindingChange:
         previous_identities: Those that set the value which this change replaced.
         names: The writers as messages name them.
         is_pending: Event history may still add to `identities`.
-        may_have_bystander: A later record may still show that one of them did not write the property.
+        may_have_bystander: The list may still shrink. For example, CloudTrail shows that Ann changed some
+            attribute of the queue, and minutes later that Bob set this one.
         predates_scans: See `Author.predates_scans`.
         is_by_service: So far, an AWS service is the only writer, and it is known to have made the change.
         can_wait: The next lookup comes soon enough to wait for that.
@@ -252,7 +253,8 @@ class ChangeReader:
         may_be_hidden = (revision.is_trusted and is_still_open) or _may_be_by_rule_role(revision)
         can_wait = revision.can_wait and is_in_time
         previous = self._revisions.find(revision.number - 1)
-        # The digest takes such an undo without its author, so no later scan would reset the others.
+        # For example, someone undoes a tool's edit, and the next scan is a day away. The undo goes to the
+        # digest now, so assume that another author made it. The tool's next edit then alerts.
         is_unattributed_undo = revision.is_undo and revision.is_pending and not can_wait
         value = revision
         if previous and not revision.live_hash:  # An end is rated as the value that it ends.

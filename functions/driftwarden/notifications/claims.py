@@ -1,7 +1,7 @@
-"""Keeps two senders from delivering the same record at once.
+"""Keeps two senders from delivering the same facts at once.
 
-For example, the scanners of all listed stacks share the record of a rule file. The first one to store its
-time in `SentRecord.claimed_at` sends the file's changes. `deliver` clears that time when it ends.
+For example, the scanners of all listed stacks share the facts of a rule file. The first one to store its
+time in `SentLog.claimed_at` sends the file's changes. `deliver` clears that time when it ends.
 """
 
 from __future__ import annotations
@@ -12,33 +12,33 @@ from typing import Final, TypeVar
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.model.facts import FactRecord
-from driftwarden.findings.model.sent import SentRecord
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.model.facts import Facts
+from driftwarden.findings.model.sent import SentLog
+from driftwarden.findings.storage.store import StoredFacts
 
 CLAIM_TIMEOUT: Final = timedelta(minutes=5)
 """After this time, another sender takes over, because the first one may have crashed."""
-R = TypeVar("R", bound=FactRecord)
+F = TypeVar("F", bound=Facts)
 
 log = logging.getLogger(__name__)
 
 
-def claim_record(stored: StoredRecord[R], now: str, *, takes_over: bool = False) -> StoredRecord[R] | None:
-    """Become the only sender for a record until `deliver` ends, or return None if another sender is.
+def claim_facts(stored: StoredFacts[F], now: str, *, takes_over: bool = False) -> StoredFacts[F] | None:
+    """Become the only sender of these facts until `deliver` ends, or return None if another sender is.
 
-    If S3 fails, the record is returned without a claim, because a duplicate alert is better than none.
+    If S3 fails, they are returned without a claim, because a duplicate alert is better than none.
     """
     if not stored.is_saved:
         return stored
     is_claimed = False
 
-    def claim(record: R) -> R:
+    def claim(facts: F) -> F:
         nonlocal is_claimed
-        is_claimed = takes_over or not _has_active_claim(record.sent, now)
+        is_claimed = takes_over or not _has_active_claim(facts.sent, now)
         if not is_claimed:
-            return record
-        sent = record.sent.model_copy(update={"claimed_at": now})
-        return record.model_copy(update={"sent": sent})
+            return facts
+        sent = facts.sent.model_copy(update={"claimed_at": now})
+        return facts.model_copy(update={"sent": sent})
 
     try:
         stored = stored.update(claim)
@@ -50,7 +50,7 @@ def claim_record(stored: StoredRecord[R], now: str, *, takes_over: bool = False)
     return stored
 
 
-def _has_active_claim(sent: SentRecord, now: str) -> bool:
+def _has_active_claim(sent: SentLog, now: str) -> bool:
     if not sent.claimed_at:
         return False
     return not has_elapsed(sent.claimed_at, now, CLAIM_TIMEOUT)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import StackId
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.causes import Route
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.location import ReportLocation
@@ -43,7 +43,7 @@ class SenderContext:
     deployment: str
     redactor: Redactor
     name: str
-    load_history: Callable[[StackId], StoredRecord[FindingHistory]]
+    load_history: Callable[[StackId], StoredFacts[FindingHistory]]
     load_report: Callable[[str], StoredReport | None]
     page: ReportLocation | None = None
 

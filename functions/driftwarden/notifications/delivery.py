@@ -1,6 +1,6 @@
 """Publishes and records the messages that are due. `deliver` is the only place that sends an alert.
 
-The sender is a fleet, a listed stack, an account or a rule file. Its stored record has what it has sent.
+The sender is a fleet, a listed stack, an account or a rule file. Its stored facts include what it has sent.
 
 A message is recorded after it is published, so a crash can repeat an alert, but cannot lose it. A page is a
 message to the urgent topic. It opens an incident (see `incidents.py`).
@@ -17,12 +17,12 @@ from itertools import chain, islice
 from typing import TypeVar
 
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.model.facts import AccountRecord, FactRecord
+from driftwarden.findings.model.facts import AccountFacts, Facts
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import Incident
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.causes import Route, Update
-from driftwarden.notifications.claims import claim_record
+from driftwarden.notifications.claims import claim_facts
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.digest.queue import MAX_BATCH_SIZE, QueuedChange, queue_changes
 from driftwarden.notifications.incidents import build_incident
@@ -35,48 +35,48 @@ from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.s3 import ReportBucket
 
-R = TypeVar("R", bound=FactRecord)
+F = TypeVar("F", bound=Facts)
 
 
 def deliver_shared(
-    stored: StoredRecord[R], situation: Situation, context: SenderContext
-) -> DeliveryOutcome[R]:
-    """Deliver what is due in the record of a rule file or an account, which many senders share."""
-    record = stored.record
+    stored: StoredFacts[F], situation: Situation, context: SenderContext
+) -> DeliveryOutcome[F]:
+    """Deliver what is due for a rule file or an account, whose facts many scanners share."""
+    facts = stored.content
     now = situation.now
-    updates = list_updates(record, now, routes=context.topics)
-    decision = decide(updates, record.sent, _complete_situation(situation, stored, context))
+    updates = list_updates(facts, now, routes=context.topics)
+    decision = decide(updates, facts.sent, _complete_situation(situation, stored, context))
     is_due = decision.messages or decision.silent or decision.ended_members
     if not is_due:
-        return DeliveryOutcome(sender_record=stored)
-    claimed = claim_record(stored, now)
+        return DeliveryOutcome(sender_facts=stored)
+    claimed = claim_facts(stored, now)
     if claimed is None:
-        return DeliveryOutcome(sender_record=stored)
-    # The claim may have loaded a newer record.
-    updates = list_updates(claimed.record, now, routes=context.topics)
+        return DeliveryOutcome(sender_facts=stored)
+    # The claim may have loaded newer facts.
+    updates = list_updates(claimed.content, now, routes=context.topics)
     return deliver(claimed, updates, situation, context)
 
 
 def deliver(
-    sender_record: StoredRecord[R],
+    sender_facts: StoredFacts[F],
     updates: Iterable[Update],
     situation: Situation,
     context: SenderContext,
-    account: StoredRecord[AccountRecord] | None = None,
-) -> DeliveryOutcome[R]:
+    account: StoredFacts[AccountFacts] | None = None,
+) -> DeliveryOutcome[F]:
     """Decide what is due, publish it on each route and record it. One failure does not stop the rest.
 
     Args:
-        sender_record: The sender's stored record. If `claim_record` has reserved it, it is released.
+        sender_facts: The sender's own facts. If `claim_facts` has reserved them, they are released.
         updates: How its own facts, and those of a fleet's stacks, differ from their last alerts.
         situation: See `decide`. `routes` and `is_saved` are set here. Only a fleet sets `loaded_stacks`.
         context: The topics, and the loaders of what the messages are about.
-        account: The record that a listed stack shares with others.
+        account: The facts that a listed stack shares with others.
     """
-    situation = _complete_situation(situation, sender_record, context)
-    sent = sender_record.record.sent
+    situation = _complete_situation(situation, sender_facts, context)
+    sent = sender_facts.content.sent
     if account:
-        sent = add_shared_authors(sent, account.record.sent)
+        sent = add_shared_authors(sent, account.content.sent)
     decision = decide(updates, sent, situation)
     errors = ErrorLog(context.redactor)
     now = situation.now
@@ -84,9 +84,9 @@ def deliver(
     # The incidents are saved first, so that each gets its end even if this sender stops after the page.
     pages = [message for message in decision.messages if message.incident]
     pending_incidents = {page.incident: build_incident(page, now, is_pending=True) for page in pages}
-    stored, unsaved_incidents = _save_incidents(sender_record, pending_incidents, errors)
+    stored, unsaved_incidents = _save_incidents(sender_facts, pending_incidents, errors)
 
-    publisher = Publisher(context, stored.record, now, errors)
+    publisher = Publisher(context, stored.content, now, errors)
     published = publisher.publish(decision.messages)
     opened_incidents = pending_incidents | published.received_incidents
     for name in unsaved_incidents.keys() & published.received_incidents.keys():
@@ -99,9 +99,9 @@ def deliver(
     if account:
         saver.save_shared_authors(account, now)
     unsaved_stacks = saver.save_histories(context, unsaved_incidents)
-    saved = saver.save_sender_record(opened_incidents, ended_members, now)
+    saved = saver.save_sender_facts(opened_incidents, ended_members, now)
     return DeliveryOutcome(
-        sender_record=saved,
+        sender_facts=saved,
         sent=published.messages,
         held=decision.held,
         unsent=saver.list_unpublished_stacks() | unqueued_stacks | unsaved_stacks,
@@ -126,32 +126,32 @@ def _queue_deferred(
 
 
 def _save_incidents(
-    stored: StoredRecord[R], added: dict[str, Incident], errors: ErrorLog
-) -> tuple[StoredRecord[R], dict[str, Incident]]:
-    """Return the sender's record after the write, and the open incidents that S3 may lack."""
+    stored: StoredFacts[F], added: dict[str, Incident], errors: ErrorLog
+) -> tuple[StoredFacts[F], dict[str, Incident]]:
+    """Return the sender's facts after the write, and the open incidents that S3 may lack."""
     if not stored.is_saved:
-        return stored, dict(stored.record.add_incidents(added).sent.incidents)
+        return stored, dict(stored.content.add_incidents(added).sent.incidents)
     try:
-        return stored.update(lambda record: record.add_incidents(added)), {}
+        return stored.update(lambda facts: facts.add_incidents(added)), {}
     except Exception as error:
         errors.add_failure(error)
         return stored, dict(added)
 
 
 def _complete_situation(
-    situation: Situation, sender_record: StoredRecord[R], context: SenderContext
+    situation: Situation, sender_facts: StoredFacts[F], context: SenderContext
 ) -> Situation:
     """Add the routes, and what is known to be stored."""
-    incidents = sender_record.record.sent.incidents.values()
+    incidents = sender_facts.content.sent.incidents.values()
     is_pending = any(member.is_pending for incident in incidents for member in incident.members)
     situation = replace(situation, routes=context.topics, retries_pages=is_pending and context.has_pager())
-    if not sender_record.is_saved:
-        # A fleet that cannot store its own record still has the stored histories, but not its incidents.
+    if not sender_facts.is_saved:
+        # A fleet that cannot store its own facts still has the stored histories, but not its incidents.
         return replace(situation, is_saved=bool(situation.fleet), loaded_stacks=())
     if situation.fleet:
         return situation
-    if isinstance(sender_record.record, FindingHistory):
-        return replace(situation, loaded_stacks={sender_record.record.stack_id})
+    if isinstance(sender_facts.content, FindingHistory):
+        return replace(situation, loaded_stacks={sender_facts.content.stack_id})
     return replace(situation, loaded_stacks={None})
 
 
@@ -185,7 +185,7 @@ def _iter_changes(update: Update, *, is_deleted: bool) -> Iterator[QueuedChange]
     )
     changes = update.changes
     if changes is None:
-        seen_at = update.first_seen or update.alert_record.at
+        seen_at = update.first_seen or update.sent_alert.at
         yield create(id=seen_at, seen_at=seen_at, action="stackDeleted", severity=SeverityLevel.LOW)
         return
 

@@ -11,7 +11,7 @@ from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.sent import SentLog
 from driftwarden.notifications.causes import Hold, Route, Silence, Update, compute_id
 from driftwarden.notifications.situation import Situation
 
@@ -26,7 +26,7 @@ _HOLDS_SKIPPED_BY_EVERY_SCAN: Final = (Hold.DEPLOY, Hold.OTHER_DEPLOY)
 class HoldRules:
     """The reasons not to send an update."""
 
-    def __init__(self, sent: SentRecord, situation: Situation) -> None:
+    def __init__(self, sent: SentLog, situation: Situation) -> None:
         self._sent = sent
         self._situation = situation
         self._is_between_runs = bool(situation.fleet) and not situation.is_run
@@ -51,7 +51,7 @@ class HoldRules:
         if update.hold and not is_released:
             return update.hold
         if update.change == "ended" and not situation.is_saved:
-            # The stored record still has it as open and sent, so its return would not alert.
+            # The stored object still has it as open and sent, so its return would not alert.
             return Hold.UNSAVED
         is_shared_notice = update.change == "notice" and update.stack is None
         if is_shared_notice and self._has_too_many_notices and update.route is not Route.URGENT:

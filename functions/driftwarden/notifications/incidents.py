@@ -43,10 +43,10 @@ def split_repeated_pages(
     for update in updates:
         if update.change == "unchanged":
             is_retry = retries_pages and index.is_pending(update)
-            # An incident is missing when its stack returns to the fleet, or the fleet's record was lost.
+            # An incident is missing when its stack returns to the fleet, or the fleet's facts were lost.
             has_lost_incident = update.stack in loaded_stacks and index.is_incident_missing(update)
             if is_retry or has_lost_incident:
-                repeated.setdefault(update.alert_record.incident, []).append(replace(update, change="new"))
+                repeated.setdefault(update.sent_alert.incident, []).append(replace(update, change="new"))
         elif name := index.find_by_value(update):
             repeated.setdefault(name, []).append(update)
         else:
@@ -74,13 +74,11 @@ class _IncidentIndex:
 
     def is_pending(self, update: Update) -> bool:
         """Return whether the update's page was not published, or its topic had no confirmed subscriber."""
-        return (update.alert_record.incident, _get_path(update.stack), update.id) in self._pending
+        return (update.sent_alert.incident, _get_path(update.stack), update.id) in self._pending
 
     def is_incident_missing(self, update: Update) -> bool:
         """Return whether the update has opened an incident, but is a member of none."""
-        return (
-            bool(update.alert_record.incident) and (_get_path(update.stack), update.id) not in self._members
-        )
+        return bool(update.sent_alert.incident) and (_get_path(update.stack), update.id) not in self._members
 
 
 def name_page(message: Message, fleet: str) -> Message:
@@ -110,7 +108,7 @@ def build_incident(page: Message, now: str, *, is_pending: bool) -> Incident:
             stack=_get_path(update.stack),
             id=update.id,
             value_id=update.value_id,
-            is_brief=not update.alert_record.is_open,
+            is_brief=not update.sent_alert.is_open,
             is_pending=is_pending,
         )
         for update in page.updates
@@ -163,7 +161,7 @@ def _keeps_open(update: Update, member: IncidentMember) -> bool:
     if update.value_id == member.value_id:
         return True
     # If a brief member's finding returns, only its new incident stays open.
-    return update.alert_record.is_open and not member.is_brief
+    return update.sent_alert.is_open and not member.is_brief
 
 
 def _build_repeated_page(name: str, updates: list[Update]) -> Message:
@@ -176,7 +174,7 @@ def _build_repeated_page(name: str, updates: list[Update]) -> Message:
 
 def _set_name(page: Message, name: str) -> Message:
     updates = [
-        replace(update, alert_record=replace(update.alert_record, incident=name)) for update in page.updates
+        replace(update, sent_alert=replace(update.sent_alert, incident=name)) for update in page.updates
     ]
     return replace(page, updates=updates, incident=name)
 

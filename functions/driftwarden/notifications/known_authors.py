@@ -3,8 +3,8 @@
 A tool is known for one scope and one severity. From high on, the scope is the finding. Below high, it is
 that property of that resource type in all stacks of one owner.
 
-A fleet keeps all its authors in its own record. A listed stack keeps those from high on in its history, and
-the others in the `AccountRecord`, which other stacks' scanners can write too.
+A fleet keeps all its authors with its own facts. A listed stack keeps those from high on in its history, and
+the others in the `AccountFacts`, which other stacks' scanners can write too.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Final
 
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.sent import SentLog
 from driftwarden.notifications.causes import Route, Update, compute_id, format_topic
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 
@@ -25,7 +25,7 @@ OWN_LEVELS: Final = (SeverityLevel.HIGH,)
 SHARED_LEVELS: Final = (SeverityLevel.MEDIUM, SeverityLevel.LOW)
 RETENTION: Final = timedelta(days=30)
 MAX_ENTRIES: Final = 20_000
-"""Limits the stored record to about 1.5 MB. The oldest authors are forgotten, so they alert again."""
+"""Limits the stored object to about 1.5 MB. The oldest authors are forgotten, so they alert again."""
 _PENDING_SUFFIX: Final = " pending"
 """Marks the key for a stack whose alert could not name its author yet.
 
@@ -36,7 +36,7 @@ _KEY_SEPARATOR: Final = " tool "
 
 
 class KnownAuthors:
-    """A mutable copy of `SentRecord.known_authors`, without the entries that have expired at `now`.
+    """A mutable copy of `SentLog.known_authors`, without the entries that have expired at `now`.
 
     An entry's key is `SEVERITY tool HASH`, with a hash of the identity. Any other key is dropped.
     """
@@ -61,7 +61,7 @@ class KnownAuthors:
             return any(_build_key(change.level, identity) in entries for identity in change.identities)
         keys = {key for key in entries if _has_level(key, [change.level])}
         if change.predates_scans:
-            # The edit can have any age, so nothing links it to another whose record is late.
+            # The edit can have any age, so nothing links it to another that CloudTrail does not show yet.
             return any(not key.endswith(_PENDING_SUFFIX) for key in keys)
         return bool(keys - {_build_pending_key(update, change)})
 
@@ -103,7 +103,8 @@ class KnownAuthors:
             del entries[pending_key]  # The author is named now, and may be no tool.
 
         for key in keys:
-            # Who has only undone a value is new to setting one.
+            # An undo makes no tool known. For example, a cleanup job removes a tag. If it later adds one,
+            # that must alert.
             if key in entries or (was_alerted and not change.is_end):
                 entries[key] = max(entries.get(key, ""), change.seen_at)
 
@@ -117,8 +118,8 @@ class KnownAuthors:
             }
 
 
-def add_shared_authors(own: SentRecord, shared: SentRecord) -> SentRecord:
-    """Return a listed stack's record with the authors below high from its account's.
+def add_shared_authors(own: SentLog, shared: SentLog) -> SentLog:
+    """Return a listed stack's log with the authors below high from its account's.
 
     Any other entry there is ignored, so that no other stack's scanner can defer a high alert.
     """

@@ -8,34 +8,34 @@ from typing import Generic, TypeVar
 
 from driftwarden.core.errors import DriftwardenError, NoSubscriber, summarize_error
 from driftwarden.core.model import StackId
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.sent import Incident
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.grouping import Message
 from driftwarden.secrets.by_value.redact import Redactor
 
-R = TypeVar("R", bound=FactRecord)
+F = TypeVar("F", bound=Facts)
 
 log = logging.getLogger(__name__)
 
 
 @dataclass(slots=True, kw_only=True)
-class DeliveryOutcome(Generic[R]):
+class DeliveryOutcome(Generic[F]):
     """What a delivery did. What was not sent or not recorded stays due.
 
     Attributes:
-        sender_record: The record of the fleet, listed stack, account or rule file afterwards.
+        sender_facts: The facts of the fleet, listed stack, account or rule file afterwards.
         sent: The messages that subscribers received, apart from those for chat.
         held: The updates that wait.
         unsent: The stacks that have an update that could not be sent or recorded, apart from those for chat.
-        unsaved_incidents: The open incidents that the stored `sender_record` may lack, by name.
+        unsaved_incidents: The open incidents that the stored `sender_facts` may lack, by name.
         errors: Redacted messages.
         failures: Those `errors` that no other alert or alarm reports.
         lacks_subscriber: An owner's or the shared topic has no confirmed subscriber.
     """
 
-    sender_record: StoredRecord[R]
+    sender_facts: StoredFacts[F]
     sent: list[Message] = field(default_factory=list)
     held: list[Update] = field(default_factory=list)
     unsent: set[StackId] = field(default_factory=set)

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from driftwarden.core.grouping import group_by
-from driftwarden.findings.model.sent import IncidentMember, SentRecord
+from driftwarden.findings.model.sent import IncidentMember, SentLog
 from driftwarden.notifications.causes import Hold, Route, Silence, Update
 from driftwarden.notifications.grouping import Message, group_updates
 from driftwarden.notifications.holds import HoldRules
@@ -33,7 +33,7 @@ class DeliveryPlan:
 
     Attributes:
         messages: To publish, in this order.
-        silent: To record without a message. Each `alert_record.grouping` says why.
+        silent: To record without a message. Each `sent_alert.grouping` says why.
         held: To leave due, each with its `hold`.
         ended_members: Those that no longer keep their incident open, by its name.
         deferred: To queue for the digest, and then to record.
@@ -58,7 +58,7 @@ class _DividedUpdates:
 class _SortedNews:
     """The updates with news, by their outcome."""
 
-    def __init__(self, news: Sequence[Update], sent: SentRecord, situation: Situation) -> None:
+    def __init__(self, news: Sequence[Update], sent: SentLog, situation: Situation) -> None:
         self.due: list[Update] = []
         self.deferred: list[Update] = []
         self.held: list[Update] = []
@@ -99,11 +99,11 @@ class _SortedNews:
                 self.deferred.append(mark_deferred(decided))
 
 
-def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) -> DeliveryPlan:
+def decide(updates: Iterable[Update], sent: SentLog, situation: Situation) -> DeliveryPlan:
     """Return the messages that are due.
 
     Args:
-        updates: From `list_updates`, for the record that has `sent` and for any number of its stacks.
+        updates: From `list_updates`, for the sender's own facts and for any number of its stacks.
         sent: What was sent for the whole fleet, listed stack, account or rule file.
         situation: The time and the settings.
     """
@@ -146,15 +146,15 @@ def _divide_updates(updates: Iterable[Update], situation: Situation) -> _Divided
 
 
 def _mark_silent(update: Update, silence: Silence) -> Update:
-    alert_record = replace(update.alert_record, grouping=silence.value)
+    sent_alert = replace(update.sent_alert, grouping=silence.value)
     if silence is Silence.ACCOUNT_PROBLEM and update.change != "changed":
         # The account's problem has its own end. A finding that changed has alerted, and still needs one.
-        alert_record = alert_record.as_ended()
-    return replace(update, alert_record=alert_record)
+        sent_alert = sent_alert.as_ended()
+    return replace(update, sent_alert=sent_alert)
 
 
 def _find_ended_members(
-    urgent: Sequence[Update], sent: SentRecord, situation: Situation
+    urgent: Sequence[Update], sent: SentLog, situation: Situation
 ) -> dict[str, list[IncidentMember]]:
     if Route.URGENT not in situation.routes:
         return {}

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from driftwarden.core.errors import NoSubscriber
 from driftwarden.core.grouping import group_by
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.sent import Incident, IncidentMember
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
@@ -60,7 +60,7 @@ class Publisher:
     """Publishes messages. Every error goes to `errors`, so that one stack cannot stop the others' alerts."""
 
     context: SenderContext
-    sender_record: FactRecord
+    sender_facts: Facts
     now: str
     errors: ErrorLog
 
@@ -100,8 +100,8 @@ class Publisher:
         Returns:
             `ended_members` without the incidents whose end could not be published, so that it stays due.
         """
-        record = self.sender_record.add_incidents(opened)
-        still_open = record_ended_members(record, ended_members).sent.incidents
+        facts = self.sender_facts.add_incidents(opened)
+        still_open = record_ended_members(facts, ended_members).sent.incidents
         removable = {}
         for name, members in ended_members.items():
             try:
@@ -121,7 +121,7 @@ class Publisher:
 
         context = self.context
         topic = context.topics[Route.URGENT]
-        document = build_alert_document(page, self.sender_record, context)
+        document = build_alert_document(page, self.sender_facts, context)
         alarm = Alarm(context.deployment, page.incident, topic, self.now)
         has_pager = context.has_pager()
         publish_notification(context.clients, topic, alarm.render_page(document))
@@ -142,7 +142,7 @@ class Publisher:
 
         context = self.context
         topic = context.topics[Route.TOPIC]
-        document = build_alert_document(message, self.sender_record, context)
+        document = build_alert_document(message, self.sender_facts, context)
         try:
             publish_alert(context.clients, topic, render_alert(document), message.owner, context.owner_prefix)
         except NoSubscriber:
@@ -171,5 +171,5 @@ class Publisher:
         from driftwarden.notifications.sinks.sns import publish_to_chat
 
         context = self.context
-        text = build_chat_message(build_alert_document(message, self.sender_record, context))
+        text = build_chat_message(build_alert_document(message, self.sender_facts, context))
         return publish_to_chat(context.clients, context.topics[Route.CHAT], text)

@@ -8,7 +8,7 @@ from typing import Final
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.sent import IN_DIGEST, SentAlert, SentRecord
+from driftwarden.findings.model.sent import IN_DIGEST, SentAlert, SentLog
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import Situation
@@ -25,7 +25,7 @@ _GROUPINGS: Final = {
 
 
 def explain_alerts(
-    history: FindingHistory, sent: SentRecord, situation: Situation, *, has_failed: bool = False
+    history: FindingHistory, sent: SentLog, situation: Situation, *, has_failed: bool = False
 ) -> list[tuple[TrackedFinding, str]]:
     """Return the open, suppressed and recently ended findings, each with why it did or did not alert.
 

@@ -1,6 +1,6 @@
-"""Saves what a delivery has sent. If one record cannot be written, the others still are.
+"""Saves what a delivery has sent. If one object cannot be written, the others still are.
 
-A fleet saves the alerts about each stack in that stack's history, and everything else in its own record.
+A fleet saves the alerts about each stack in that stack's history, and everything else with its own facts.
 
 The sender also records what limits its later messages: which causes were just sent, and which authors are
 known.
@@ -18,10 +18,10 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.model.facts import AccountRecord, FactRecord, build_delivery_problem
+from driftwarden.findings.model.facts import AccountFacts, Facts, build_delivery_problem
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.sent import Incident, IncidentMember, SentRecord
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.model.sent import Incident, IncidentMember, SentLog
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.causes import Hold, Route, Update, compute_id
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
@@ -33,15 +33,15 @@ from driftwarden.notifications.policy import DeliveryPlan
 from driftwarden.notifications.publisher import ChatResult, Published
 from driftwarden.notifications.recording import record_ended_members, record_updates
 
-R = TypeVar("R", bound=FactRecord)
+F = TypeVar("F", bound=Facts)
 
 CHAT: Final = "chat"
 """The key of the problem that chat messages cannot be published."""
 
 
 @dataclass(slots=True)
-class _RecordUpdates:
-    """What a delivery did with the updates of one record.
+class _FactUpdates:
+    """What a delivery did with the updates of one stored object.
 
     Attributes:
         sent: Each with the grouping of its message, or the reason why it had none.
@@ -56,7 +56,7 @@ class _RecordUpdates:
         self.unsent += [update for update, _ in self.sent if update.id in ids]
         self.sent = [(update, grouping) for update, grouping in self.sent if update.id not in ids]
 
-    def apply(self, record: R, *, has_chat: bool) -> R:
+    def apply(self, facts: F, *, has_chat: bool) -> F:
         """Record what was sent, except a later revision of a finding whose earlier value is still due."""
         blocked = set()
         for update in self.unsent:
@@ -66,24 +66,24 @@ class _RecordUpdates:
         allowed = [
             (update, grouping) for update, grouping in self.sent if (update.route, update.id) not in blocked
         ]
-        return record_updates(record, allowed, {update.id for update in self.unsent}, has_chat=has_chat)
+        return record_updates(facts, allowed, {update.id for update in self.unsent}, has_chat=has_chat)
 
 
-class DeliverySaver(Generic[R]):
+class DeliverySaver(Generic[F]):
     """Saves the updates that were published, or that needed no message."""
 
     def __init__(
-        self, sender_record: StoredRecord[R], decision: DeliveryPlan, published: Published, errors: ErrorLog
+        self, sender_facts: StoredFacts[F], decision: DeliveryPlan, published: Published, errors: ErrorLog
     ) -> None:
-        self._sender_record = sender_record
+        self._sender_facts = sender_facts
         self._silent = [*decision.silent, *decision.deferred]
         self._published = published
         self._errors = errors
 
         sent = [*published.messages, *published.chat.messages]
         self._failed = [message for message in decision.messages if message not in sent]
-        self._own_updates, self._updates_by_stack = _group_by_record(
-            sender_record.record, decision, sent, self._failed
+        self._own_updates, self._updates_by_stack = _group_by_stack(
+            sender_facts.content, decision, sent, self._failed
         )
 
     def list_unpublished_stacks(self) -> set[StackId]:
@@ -94,8 +94,8 @@ class DeliverySaver(Generic[R]):
                 stacks.update(update.stack for update in message.updates if update.stack)
         return stacks
 
-    def save_shared_authors(self, account: StoredRecord[AccountRecord], now: str) -> None:
-        """Update the authors that a listed stack shares. Call it before `save_sender_record`.
+    def save_shared_authors(self, account: StoredFacts[AccountFacts], now: str) -> None:
+        """Update the authors that a listed stack shares. Call it before `save_sender_facts`.
 
         If that fails, a change that resets authors is not recorded, so the next delivery repeats it.
         """
@@ -103,9 +103,9 @@ class DeliverySaver(Generic[R]):
         if not updates:
             return
 
-        def change(record: AccountRecord) -> AccountRecord:
-            sent = record_authors(record.sent, self._published.messages, self._silent, now, SHARED_LEVELS)
-            return record.model_copy(update={"sent": sent})
+        def change(facts: AccountFacts) -> AccountFacts:
+            sent = record_authors(facts.sent, self._published.messages, self._silent, now, SHARED_LEVELS)
+            return facts.model_copy(update={"sent": sent})
 
         try:
             account.update(change)
@@ -118,7 +118,7 @@ class DeliverySaver(Generic[R]):
     ) -> set[StackId]:
         """Update the histories of a fleet's stacks, and return the stacks for which that failed.
 
-        Each history also keeps its part of the incidents that the fleet could not save in its own record.
+        Each history also keeps its part of the incidents that the fleet could not save with its own facts.
         """
         has_chat = self._published.chat.is_in_use
         unsaved_stacks = set()
@@ -136,30 +136,30 @@ class DeliverySaver(Generic[R]):
         map_concurrently(save, [stack for stack, updates in self._updates_by_stack.items() if updates.sent])
         return unsaved_stacks
 
-    def save_sender_record(
+    def save_sender_facts(
         self, opened: Mapping[str, Incident], ended_members: Mapping[str, list[IncidentMember]], now: str
-    ) -> StoredRecord[R]:
-        """Update the sender's own record and its incidents, and release it for other senders."""
-        stored = self._sender_record
+    ) -> StoredFacts[F]:
+        """Update the sender's own facts and its incidents, and release them for other senders."""
+        stored = self._sender_facts
         chat = self._published.chat
         if not stored.is_saved:
             return stored
         has_changed = self._published.messages or self._silent or ended_members or chat.was_tried
-        if not has_changed and not stored.record.sent.claimed_at:
+        if not has_changed and not stored.content.sent.claimed_at:
             return stored
 
         messages = self._published.messages
         levels: Collection[SeverityLevel] = (*OWN_LEVELS, *SHARED_LEVELS)
-        if isinstance(stored.record, FindingHistory):
+        if isinstance(stored.content, FindingHistory):
             levels = OWN_LEVELS
 
-        def change(record: R) -> R:
-            record = self._own_updates.apply(record, has_chat=chat.is_in_use)
-            record = record_ended_members(record.add_incidents(opened), ended_members)
-            sent = record_authors(record.sent, messages, self._silent, now, levels)
+        def change(facts: F) -> F:
+            facts = self._own_updates.apply(facts, has_chat=chat.is_in_use)
+            facts = record_ended_members(facts.add_incidents(opened), ended_members)
+            sent = record_authors(facts.sent, messages, self._silent, now, levels)
             sent = record_messages(sent, messages, now)
             released = sent.model_copy(update={"claimed_at": ""})
-            return _track_chat_problem(record.model_copy(update={"sent": released}), chat, now)
+            return _track_chat_problem(facts.model_copy(update={"sent": released}), chat, now)
 
         try:
             return stored.update(change)
@@ -168,15 +168,15 @@ class DeliverySaver(Generic[R]):
             return stored
 
 
-def _group_by_record(
-    sender_record: FactRecord, decision: DeliveryPlan, sent: Sequence[Message], failed: Sequence[Message]
-) -> tuple[_RecordUpdates, dict[StackId, _RecordUpdates]]:
-    """Return the updates of the sender's own record, and those of each stack of a fleet."""
-    is_listed_stack = isinstance(sender_record, FindingHistory)
-    own = _RecordUpdates()
-    by_stack: dict[StackId, _RecordUpdates] = defaultdict(_RecordUpdates)
+def _group_by_stack(
+    sender_facts: Facts, decision: DeliveryPlan, sent: Sequence[Message], failed: Sequence[Message]
+) -> tuple[_FactUpdates, dict[StackId, _FactUpdates]]:
+    """Return the updates of the sender's own facts, and those of each stack of a fleet."""
+    is_listed_stack = isinstance(sender_facts, FindingHistory)
+    own = _FactUpdates()
+    by_stack: dict[StackId, _FactUpdates] = defaultdict(_FactUpdates)
 
-    def select(update: Update) -> _RecordUpdates:
+    def select(update: Update) -> _FactUpdates:
         if is_listed_stack or update.stack is None:
             return own
         return by_stack[update.stack]
@@ -185,7 +185,7 @@ def _group_by_record(
     for message in sent:
         groupings.update(dict.fromkeys(message.updates, message.grouping))
     for update in (*decision.silent, *decision.deferred):
-        groupings[update] = update.alert_record.grouping
+        groupings[update] = update.sent_alert.grouping
     for update, grouping in groupings.items():
         if update.change != "unchanged":
             select(update).sent.append((update, grouping))
@@ -196,21 +196,21 @@ def _group_by_record(
     return own, by_stack
 
 
-def _track_chat_problem(record: R, chat: ChatResult, now: str) -> R:
+def _track_chat_problem(facts: F, chat: ChatResult, now: str) -> F:
     if not chat.was_tried:
-        return record
+        return facts
     found = []
     if chat.error:
         found.append(build_delivery_problem(CHAT, chat.error, now))
-    return record.track_problems(found, lambda problem: problem.key == CHAT, now)
+    return facts.track_problems(found, lambda problem: problem.key == CHAT, now)
 
 
 def _resets_authors(update: Update) -> bool:
     return update.changes is not None and any(change.resets_authors for change in update.changes.items)
 
 
-def record_messages(sent: SentRecord, messages: Sequence[Message], now: str) -> SentRecord:
-    """Return a sender's record with the times that space out later messages.
+def record_messages(sent: SentLog, messages: Sequence[Message], now: str) -> SentLog:
+    """Return a sender's log with the times that space out later messages.
 
     Args:
         sent: What it had sent before.
@@ -229,20 +229,20 @@ def record_messages(sent: SentRecord, messages: Sequence[Message], now: str) -> 
 
 
 def record_authors(
-    sent: SentRecord,
+    sent: SentLog,
     messages: Sequence[Message],
     silent: Sequence[Update],
     now: str,
     levels: Collection[SeverityLevel],
-) -> SentRecord:
-    """Return a record with the authors that are known after a delivery.
+) -> SentLog:
+    """Return a log with the authors that are known after a delivery.
 
     Args:
-        sent: The record before it.
+        sent: The log before it.
         messages: Those that were received.
         silent: The updates that needed no message, or were queued for the digest.
         now: Current time (ISO 8601).
-        levels: The severities whose authors this record keeps.
+        levels: The severities whose authors this log keeps.
     """
     # The inventory is about old edits, so it teaches no authors.
     alerts = [message for message in messages if message.grouping != "inventory"]

@@ -26,7 +26,7 @@ class Situation:
         outage_stacks: The stacks whose shared faults a stored outage announces, so that they need no alert.
         scan_result: Is sent if the topic gets nothing else (see `describe_scan_result`).
         is_saved: False if the facts could not be stored.
-        loaded_stacks: The stacks whose stored facts are all among the updates. None stands for the record
+        loaded_stacks: The stacks whose stored facts are all among the updates. None stands for the facts
             of the fleet or account. An incident can end only for these.
         run_started: When a fleet's run started, if that is earlier than `now`.
         retries_pages: A page is pending, and the urgent topic now has a confirmed subscriber.
@@ -54,7 +54,7 @@ class Situation:
 
     def is_repeated(self, update: Update) -> bool:
         """Return whether `every_scan` repeats an unchanged update."""
-        return self.alerts_every_scan(update) and update.alert_record.grouping != "inventory"
+        return self.alerts_every_scan(update) and update.sent_alert.grouping != "inventory"
 
     def is_in_inventory(self, update: Update) -> bool:
         """Return whether an update belongs in the one message about a fleet's first scans."""

@@ -12,7 +12,7 @@ from enum import IntEnum, auto
 from itertools import takewhile
 
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.model.sent import IN_DIGEST, SentRecord
+from driftwarden.findings.model.sent import IN_DIGEST, SentLog
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 from driftwarden.notifications.known_authors import KnownAuthors
@@ -32,7 +32,7 @@ class Timing(IntEnum):
 class TimingRule:
     """Judges all `news` of one delivery by the authors that were known before it."""
 
-    def __init__(self, sent: SentRecord, situation: Situation, news: Sequence[Update]) -> None:
+    def __init__(self, sent: SentLog, situation: Situation, news: Sequence[Update]) -> None:
         self._situation = situation
         self._authors = KnownAuthors(sent.known_authors, situation.now)
         self._authors.record((), [update for update in news if update.change == "attributed"])
@@ -68,8 +68,8 @@ class TimingRule:
         if not items:
             return None
         last = items[-1]
-        record = replace(update.alert_record, revision=last.revision, level=last.open_level, live_hash="")
-        return replace(update, alert_record=record, changes=replace(changes, items=items))
+        sent_alert = replace(update.sent_alert, revision=last.revision, level=last.open_level, live_hash="")
+        return replace(update, sent_alert=sent_alert, changes=replace(changes, items=items))
 
     def mark_alerted(self, update: Update) -> Update:
         """Return an update with its `new_tools`, and the revisions whose authors must be learned later."""
@@ -80,9 +80,9 @@ class TimingRule:
             update = replace(update, new_tools=tools)
         if not pending:
             return update
-        record = update.alert_record
-        record = replace(record, pending_revisions=(*record.pending_revisions, *pending))
-        return replace(update, alert_record=record)
+        sent_alert = update.sent_alert
+        sent_alert = replace(sent_alert, pending_revisions=(*sent_alert.pending_revisions, *pending))
+        return replace(update, sent_alert=sent_alert)
 
     def _list_new_tools(self, update: Update, changes: FindingChanges) -> tuple[str, ...]:
         """Name the tools whose repeats of the last change go to the digest after this alert."""
@@ -131,7 +131,7 @@ class TimingRule:
         return Timing.DIGEST
 
     def _may_wait_for_rule(self, update: Update) -> bool:
-        if self._situation.scan_result and update.alert_record.is_open:
+        if self._situation.scan_result and update.sent_alert.is_open:
             return False  # The scan must alert anyway, and this value is a reason.
         return update.stack not in self._deleted_for_alert
 
@@ -199,13 +199,13 @@ def _leaves_value_live(update: Update) -> bool:
 
 
 def mark_deferred(update: Update) -> Update:
-    """Return an update whose record says that it went to the digest."""
+    """Return an update whose `sent_alert` says that it went to the digest."""
     changes = update.changes
     has_alerted = False
     if changes and changes.last_alert.awaits_end:
         has_alerted = not any(change.is_end for change in changes.items)
-    record = replace(update.alert_record, grouping=IN_DIGEST, is_digest_only=not has_alerted)
-    return replace(update, alert_record=record)
+    sent_alert = replace(update.sent_alert, grouping=IN_DIGEST, is_digest_only=not has_alerted)
+    return replace(update, sent_alert=sent_alert)
 
 
 def _find_severe_stacks(news: Sequence[Update]) -> set[StackId | None]:

@@ -13,7 +13,7 @@ from typing import Any
 
 from driftwarden.core.exit_codes import DRIFTED, INCOMPLETE, combine_exit_codes
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.finding import (
     COVERAGE_GAP_ID,
     SUPPRESSED_STATES,
@@ -23,7 +23,7 @@ from driftwarden.findings.model.finding import (
 )
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import Closure
-from driftwarden.findings.model.sent import SentAlert, SentRecord
+from driftwarden.findings.model.sent import SentAlert, SentLog
 from driftwarden.notifications.causes import (
     Cause,
     Change,
@@ -39,7 +39,7 @@ from driftwarden.reports.document import Notice
 from driftwarden.reports.sentence import count_open_ports
 
 
-def get_sent_alerts(sent: SentRecord, route: Route) -> dict[str, SentAlert]:
+def get_sent_alerts(sent: SentLog, route: Route) -> dict[str, SentAlert]:
     """Return the last alerts that a route has received, by `Update.id`."""
     if route is Route.URGENT:
         return sent.urgent
@@ -87,30 +87,30 @@ def find_hold(finding: TrackedFinding, sent: SentAlert | None) -> Hold | None:
 
 
 class UpdateBuilder:
-    """Builds the updates of one stored record for one route.
+    """Builds the updates of one stored object for one route.
 
     Attributes:
         last_alerts: What the route has received, by `Update.id`.
         create: The constructor of `Update`, with the fields that all of these updates share.
     """
 
-    def __init__(self, record: FactRecord, now: str, owner: str, route: Route) -> None:
+    def __init__(self, facts: Facts, now: str, owner: str, route: Route) -> None:
         self.now = now
-        self.last_alerts = get_sent_alerts(record.sent, route)
+        self.last_alerts = get_sent_alerts(facts.sent, route)
 
         self._history: FindingHistory | None = None
         stack: StackId | None = None
         exit_status = 0
-        if isinstance(record, FindingHistory):
-            self._history = record
-            stack = record.stack_id
-            exit_status = _compute_exit_status(record)
+        if isinstance(facts, FindingHistory):
+            self._history = facts
+            stack = facts.stack_id
+            exit_status = _compute_exit_status(facts)
         self.create = partial(Update, stack=stack, owner=owner, route=route, exit_status=exit_status)
 
     def describe_news(self, finding: TrackedFinding, sent: SentAlert | None) -> Update:
         """Return the update for an open finding that differs from its last alert, `sent`."""
         cause = get_cause(finding)
-        alert_record = SentAlert(
+        sent_alert = SentAlert(
             revision=finding.revisions.number,
             at=self.now,
             level=finding.level,
@@ -120,26 +120,26 @@ class UpdateBuilder:
             finding,
             _classify_change(finding, sent),
             cause,
-            alert_record,
+            sent_alert,
             hold=find_hold(finding, sent),
             is_from_first_scan=finding.timeline.is_initial and sent is None,
         )
 
-    def build_end_record(self, finding: TrackedFinding) -> SentAlert:
+    def build_end_alert(self, finding: TrackedFinding) -> SentAlert:
         """Return what to record once the end of a finding is sent."""
         return SentAlert(revision=finding.revisions.number, at=self.now)
 
     def describe_past_value(
-        self, finding: TrackedFinding, value: ConfirmedValue, alert_record: SentAlert
+        self, finding: TrackedFinding, value: ConfirmedValue, sent_alert: SentAlert
     ) -> Update:
         """Return the update for a value that was gone before it was sent."""
         past = describe_transient(finding, value)
         cause = get_cause(past, is_transient=True)
-        update = self.describe(finding, "transient", cause, alert_record, item=value)
+        update = self.describe(finding, "transient", cause, sent_alert, item=value)
         return replace(update, edit_name=self._name_edit(past, cause))
 
     def describe(
-        self, finding: TrackedFinding, change: Change, cause: Cause, alert_record: SentAlert, **fields: Any
+        self, finding: TrackedFinding, change: Change, cause: Cause, sent_alert: SentAlert, **fields: Any
     ) -> Update:
         """Return an update about a finding. `fields` are further fields of `Update`."""
         other_accounts = finding.value.other_accounts
@@ -149,7 +149,7 @@ class UpdateBuilder:
             id=finding.revisions.id,
             change=change,
             cause=cause,
-            alert_record=alert_record,
+            sent_alert=sent_alert,
             is_in_outage=self._is_in_outage(finding, change),
             variant=finding.value.variant or finding.live_hash,
             other_accounts=other_accounts,
@@ -183,11 +183,11 @@ class UpdateBuilder:
         if notice_id in self.last_alerts:
             return
 
-        alert_record = SentAlert(revision=0, at=self.now)
+        sent_alert = SentAlert(revision=0, at=self.now)
         history = self._history
         if history and (finding := history.find_suppressed(notice)):
             cause = get_cause(finding)._replace(level=notice.severity)
-            update = replace(self.describe(finding, "notice", cause, alert_record, item=notice), id=notice_id)
+            update = replace(self.describe(finding, "notice", cause, sent_alert, item=notice), id=notice_id)
             if not notice.severity.is_at_least(SeverityLevel.HIGH):
                 changes = ChangeReader(history, finding, None, self.now).read_suppression()
                 update = replace(
@@ -196,7 +196,7 @@ class UpdateBuilder:
         else:
             cause = Cause(notice.severity, "notice", notice.kind)
             update = self.create(
-                id=notice_id, change="notice", cause=cause, alert_record=alert_record, item=notice
+                id=notice_id, change="notice", cause=cause, sent_alert=sent_alert, item=notice
             )
             if history and notice.kind == "stackDestroyed":
                 update = replace(

@@ -1,4 +1,4 @@
-"""Lists how the findings, problems and notices of a stored record differ from their last alerts. No I/O.
+"""Lists how the findings, problems and notices of a stored object differ from their last alerts. No I/O.
 
 Each route remembers its own last alerts, so a finding can be unchanged for the topic and new for chat.
 
@@ -17,7 +17,7 @@ from typing import Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model.facts import FactRecord, Problem
+from driftwarden.findings.model.facts import Facts, Problem
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentAlert
@@ -39,29 +39,27 @@ _CHAT_NOTICE_WAIT: Final = timedelta(days=1)
 """How long a sent notice is kept for chat alone. A broken channel must not fill the list of notices."""
 
 
-def list_updates(
-    record: FactRecord, now: str, owner: str = "", routes: Collection[Route] = ()
-) -> list[Update]:
-    """List a record's unsent and open facts, for each route.
+def list_updates(facts: Facts, now: str, owner: str = "", routes: Collection[Route] = ()) -> list[Update]:
+    """List the unsent and open facts, for each route.
 
     Args:
-        record: A stack's finding history, or the record of a fleet, account or rule file.
+        facts: A stack's finding history, or the facts of a fleet, account or rule file.
         now: Current time (ISO 8601).
         owner: Whose topic gets the updates.
         routes: The sender's routes. Without chat, its updates are listed only if it differs from the topic.
     """
-    for_topic = _list_route_updates(record, now, owner, Route.TOPIC)
-    for_pager = list_urgent_updates(record, now)
-    if Route.CHAT not in routes and record.sent.chat is None:
+    for_topic = _list_route_updates(facts, now, owner, Route.TOPIC)
+    for_pager = list_urgent_updates(facts, now)
+    if Route.CHAT not in routes and facts.sent.chat is None:
         return for_topic + for_pager
-    return for_topic + for_pager + _list_chat_updates(record, now, owner)
+    return for_topic + for_pager + _list_chat_updates(facts, now, owner)
 
 
-def _list_chat_updates(record: FactRecord, now: str, owner: str) -> list[Update]:
+def _list_chat_updates(facts: Facts, now: str, owner: str) -> list[Update]:
     """List the news for chat. Its reminders are copies of the topic's, so it needs no open facts."""
     updates = []
-    for update in _list_route_updates(record, now, owner, Route.CHAT):
-        if update.change == "notice" and _is_too_late_for_chat(record.sent.alerts.get(update.id), now):
+    for update in _list_route_updates(facts, now, owner, Route.CHAT):
+        if update.change == "notice" and _is_too_late_for_chat(facts.sent.alerts.get(update.id), now):
             updates.append(replace(update, needs_no_message=True))
         elif update.change != "unchanged":
             updates.append(update)
@@ -80,45 +78,45 @@ def describe_scan_result(history: FindingHistory, now: str) -> Update:
     For example, a deploy is running, or the stack is still deleted.
     """
     builder = UpdateBuilder(history, now, history.owner, Route.TOPIC)
-    create = partial(builder.create, id=history.scan_id, alert_record=SentAlert(revision=0, at=now))
+    create = partial(builder.create, id=history.scan_id, sent_alert=SentAlert(revision=0, at=now))
     if history.destroyed_at:
         return create(change="unchanged", cause=Cause(SeverityLevel.HIGH, "failed", "stackDestroyed"))
     return create(change="new", cause=Cause(SeverityLevel.MEDIUM, "incomplete", COVERAGE_GAP_ID))
 
 
-def has_due_updates(record: FactRecord) -> bool:
+def has_due_updates(facts: Facts) -> bool:
     """Return whether a sender has anything to send or record, on any route."""
-    return any(update.is_due for update in list_updates(record, now=_NO_TIME))
+    return any(update.is_due for update in list_updates(facts, now=_NO_TIME))
 
 
-def has_due_topic_updates(record: FactRecord) -> bool:
+def has_due_topic_updates(facts: Facts) -> bool:
     """Return whether a sender has anything to send or record, apart from pages, chat and known outages."""
-    for update in _list_route_updates(record, _NO_TIME, "", Route.TOPIC):
-        sent = record.sent.alerts.get(update.id)
-        is_known = update.is_in_outage and sent and sent.revision == update.alert_record.revision
+    for update in _list_route_updates(facts, _NO_TIME, "", Route.TOPIC):
+        sent = facts.sent.alerts.get(update.id)
+        is_known = update.is_in_outage and sent and sent.revision == update.sent_alert.revision
         if update.is_due and not is_known:
             return True
     return False
 
 
-def _list_route_updates(record: FactRecord, now: str, owner: str, route: Route) -> list[Update]:
+def _list_route_updates(facts: Facts, now: str, owner: str, route: Route) -> list[Update]:
     """List the updates for an owner's topic or for chat."""
-    builder = UpdateBuilder(record, now, owner, route)
+    builder = UpdateBuilder(facts, now, owner, route)
     updates: list[Update] = []
-    for problem in record.problems:
+    for problem in facts.problems:
         for update in _compare_problem(builder, problem):
             if problem.owner:
                 # Chat gets the outage itself, so it needs no owner's copy.
                 updates.append(replace(update, owner=problem.owner, needs_no_message=route is Route.CHAT))
             else:
                 updates.append(update)
-    for notice in record.pending_notices:
+    for notice in facts.pending_notices:
         updates.extend(builder.compare_notice(notice))
-    if not isinstance(record, FindingHistory):
+    if not isinstance(facts, FindingHistory):
         return updates
 
-    for finding in record.findings:
-        updates.extend(_FindingComparison(builder, record, finding).list_updates())
+    for finding in facts.findings:
+        updates.extend(_FindingComparison(builder, facts, finding).list_updates())
     return updates
 
 
@@ -131,18 +129,18 @@ def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Updat
     cause = Cause(problem.severity, problem.kind, problem.summary)
     create = partial(builder.create, id=problem.key, item=problem, first_seen=problem.since)
     if problem.ended_at:
-        alert_record = SentAlert(revision=problem.revision, at=builder.now)
+        sent_alert = SentAlert(revision=problem.revision, at=builder.now)
         # A sink that works again has received what it missed.
-        create = partial(create, alert_record=alert_record, needs_no_message=problem.kind == "undelivered")
+        create = partial(create, sent_alert=sent_alert, needs_no_message=problem.kind == "undelivered")
         if not is_known:
             yield create(change="transient", cause=cause._replace(rule=ENDED_PROBLEM))
         elif was_open:
             yield create(change="ended", cause=cause._replace(rule=ENDED_PROBLEM, is_over=True))
     elif is_known and was_open:
-        yield create(change="unchanged", cause=cause, alert_record=sent)
+        yield create(change="unchanged", cause=cause, sent_alert=sent)
     else:
-        alert_record = SentAlert(revision=problem.revision, at=builder.now, level=problem.severity)
-        yield create(change="new", cause=cause, alert_record=alert_record, is_in_outage=problem.is_in_outage)
+        sent_alert = SentAlert(revision=problem.revision, at=builder.now, level=problem.severity)
+        yield create(change="new", cause=cause, sent_alert=sent_alert, is_in_outage=problem.is_in_outage)
 
 
 class _FindingComparison:
@@ -174,10 +172,10 @@ class _FindingComparison:
         if self._was_open or self._unsent_value:
             closure = replace(finding.closure, remains_live=True)
             removed = replace(finding, state=FindingState.REMOVED, closure=closure)
-            alert_record = self._builder.build_end_record(removed)
+            sent_alert = self._builder.build_end_alert(removed)
             hold = find_hold(removed, None)
             updates.append(
-                self._builder.describe(removed, "destroyed", get_cause(removed), alert_record, hold=hold)
+                self._builder.describe(removed, "destroyed", get_cause(removed), sent_alert, hold=hold)
             )
         changes = self._changes.read_until_deletion()
         return [replace(update, changes=changes) for update in updates]
@@ -187,10 +185,10 @@ class _FindingComparison:
         finding = self._finding
         value = self._unsent_value
         if value and value.live_hash != finding.live_hash and value.level.rank < finding.level.rank:
-            alert_record = SentAlert(
+            sent_alert = SentAlert(
                 revision=value.revision, at=self._builder.now, level=value.level, live_hash=value.live_hash
             )
-            yield self._builder.describe_past_value(finding, value, alert_record)
+            yield self._builder.describe_past_value(finding, value, sent_alert)
 
     def _iter_open(self) -> Iterator[Update]:
         finding = self._finding
@@ -212,8 +210,8 @@ class _FindingComparison:
         finding = self._finding
         if self._unsent_value and not is_live(finding):
             # It ended before its value was sent, so one update tells of both.
-            alert_record = self._builder.build_end_record(finding)
-            yield self._builder.describe_past_value(finding, self._unsent_value, alert_record)
+            sent_alert = self._builder.build_end_alert(finding)
+            yield self._builder.describe_past_value(finding, self._unsent_value, sent_alert)
             return
 
         yield from self._iter_past_value()
@@ -223,7 +221,7 @@ class _FindingComparison:
         elif self._changes.has_undo_under_rule:
             # The team wanted the hidden value, so its loss keeps the finding's severity.
             cause = get_cause(finding)._replace(is_over=False)
-            yield self._builder.describe(finding, "ended", cause, self._builder.build_end_record(finding))
+            yield self._builder.describe(finding, "ended", cause, self._builder.build_end_alert(finding))
 
     def _describe_end(self) -> Update:
         finding = self._finding
@@ -232,8 +230,8 @@ class _FindingComparison:
         if hold is None and was_value_sent and finding.revisions.is_end_unchecked:
             hold = Hold.UNCHECKED
 
-        alert_record = self._builder.build_end_record(finding)
-        return self._builder.describe(finding, "ended", get_cause(finding), alert_record, hold=hold)
+        sent_alert = self._builder.build_end_alert(finding)
+        return self._builder.describe(finding, "ended", get_cause(finding), sent_alert, hold=hold)
 
     def _add_changes(self, update: Update) -> Update:
         """Return an update with what `timing.py` needs. A failed or incomplete scan has no author."""
@@ -242,7 +240,7 @@ class _FindingComparison:
         changes = self._changes
         return replace(
             update,
-            alert_record=replace(update.alert_record, pending_revisions=changes.list_still_pending()),
+            sent_alert=replace(update.sent_alert, pending_revisions=changes.list_still_pending()),
             changes=changes.read_unsent(),
             notes=tuple(changes.iter_notes()),
         )
@@ -254,9 +252,9 @@ class _FindingComparison:
         if sent is None or pending == sent.pending_revisions:
             return
         finding = self._finding
-        alert_record = replace(sent, pending_revisions=pending)
+        sent_alert = replace(sent, pending_revisions=pending)
         changes = self._changes.read_attributed()
-        yield self._builder.describe(finding, "attributed", get_cause(finding), alert_record, changes=changes)
+        yield self._builder.describe(finding, "attributed", get_cause(finding), sent_alert, changes=changes)
 
 
 def _find_unsent_value(finding: TrackedFinding, sent: SentAlert | None) -> ConfirmedValue | None:

@@ -1,4 +1,4 @@
-"""Compares the facts of a record with what the pager has received, without I/O.
+"""Compares stored facts with what the pager has received, without I/O.
 
 Four things page: a critical finding, a notice that a critical value is hidden, an exclusion or trusted
 account that takes effect, and stacks that could not be scanned for `RUNS_BEFORE_URGENT` runs (lost watch).
@@ -15,7 +15,7 @@ from enum import Enum, auto
 from functools import partial
 
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model.facts import RUNS_BEFORE_URGENT, FactRecord, Problem
+from driftwarden.findings.model.facts import RUNS_BEFORE_URGENT, Facts, Problem
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, ConfirmedValue, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentAlert
@@ -38,25 +38,25 @@ class Urgency(Enum):
     """It has paged, and no longer keeps its incident open."""
 
 
-def list_urgent_updates(record: FactRecord, now: str) -> list[Update]:
+def list_urgent_updates(facts: Facts, now: str) -> list[Update]:
     """List the updates for the urgent topic. An end is only recorded, because its incident announces it."""
-    if isinstance(record, FindingHistory) and record.ref.is_placeholder:
+    if isinstance(facts, FindingHistory) and facts.ref.is_placeholder:
         return []
-    builder = UpdateBuilder(record, now, owner="", route=Route.URGENT)
+    builder = UpdateBuilder(facts, now, owner="", route=Route.URGENT)
     updates: list[Update] = []
-    for problem in record.problems:
+    for problem in facts.problems:
         updates.extend(_compare_problem(builder, problem))
-    for notice in record.pending_notices:
-        if _is_urgent_notice(record, notice):
+    for notice in facts.pending_notices:
+        if _is_urgent_notice(facts, notice):
             for update in builder.compare_notice(notice):
                 updates.append(
                     replace(update, needs_no_message=False, value_id=compute_id(notice.fingerprint))
                 )
-    if not isinstance(record, FindingHistory):
+    if not isinstance(facts, FindingHistory):
         return updates
 
-    for finding in record.findings:
-        updates.extend(_compare_finding(builder, record, finding))
+    for finding in facts.findings:
+        updates.extend(_compare_finding(builder, facts, finding))
     return updates
 
 
@@ -64,20 +64,20 @@ def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Updat
     sent = builder.last_alerts.get(problem.key)
     cause = Cause(problem.severity, problem.kind, problem.summary)
     create = partial(builder.create, id=problem.key, cause=cause, item=problem, first_seen=problem.since)
-    alert_record = SentAlert(revision=problem.revision, at=builder.now)
+    sent_alert = SentAlert(revision=problem.revision, at=builder.now)
     value_id = compute_id(problem.key, problem.revision)
     match _rate_problem(problem, sent):
         case Urgency.NEW:
             yield create(
                 change="new",
-                alert_record=replace(alert_record, level=problem.severity),
+                sent_alert=replace(sent_alert, level=problem.severity),
                 value_id=value_id,
                 is_in_outage=problem.is_in_outage,
             )
         case Urgency.OPEN:
-            yield create(change="unchanged", alert_record=sent, value_id=value_id)
+            yield create(change="unchanged", sent_alert=sent, value_id=value_id)
         case Urgency.OVER:
-            yield create(change="ended", alert_record=alert_record, needs_no_message=True)
+            yield create(change="ended", sent_alert=sent_alert, needs_no_message=True)
 
 
 def _compare_finding(
@@ -102,29 +102,29 @@ def _compare_finding(
     elif value := _find_unpaged_value(history, finding):  # Urgency.BRIEF
         yield _describe_brief(builder, finding, value)
     else:  # Urgency.OVER
-        alert_record = _build_closed_record(builder, finding, builder.last_alerts[key].live_hash)
-        yield builder.describe(finding, "ended", get_cause(finding), alert_record, needs_no_message=True)
+        sent_alert = _build_closed_alert(builder, finding, builder.last_alerts[key].live_hash)
+        yield builder.describe(finding, "ended", get_cause(finding), sent_alert, needs_no_message=True)
 
 
 def _describe_brief(builder: UpdateBuilder, finding: TrackedFinding, value: ConfirmedValue) -> Update:
     """Describe a critical value that is no longer urgent: it is gone, still open, or closed but live."""
-    alert_record = _build_closed_record(builder, finding, value.live_hash)
+    sent_alert = _build_closed_alert(builder, finding, value.live_hash)
     cause = get_cause(finding)._replace(level=value.level)
     if not is_live(finding) or value.live_hash != finding.live_hash:
-        update = builder.describe_past_value(finding, value, alert_record)
+        update = builder.describe_past_value(finding, value, sent_alert)
     elif finding.is_open:
-        update = builder.describe(finding, "new", cause, alert_record)
+        update = builder.describe(finding, "new", cause, sent_alert)
     else:
-        update = builder.describe(finding, "ended", cause, alert_record)
+        update = builder.describe(finding, "ended", cause, sent_alert)
     return replace(update, value_id=compute_id(finding.key, value.live_hash, value.revision))
 
 
-def _build_closed_record(builder: UpdateBuilder, finding: TrackedFinding, paged_hash: str) -> SentAlert:
+def _build_closed_alert(builder: UpdateBuilder, finding: TrackedFinding, paged_hash: str) -> SentAlert:
     """Remember a paged value that is still live, so that the notice of its suppression does not page."""
-    alert_record = builder.build_end_record(finding)
+    sent_alert = builder.build_end_alert(finding)
     if is_live(finding) and finding.live_hash == paged_hash:
-        return replace(alert_record, live_hash=paged_hash)
-    return alert_record
+        return replace(sent_alert, live_hash=paged_hash)
+    return sent_alert
 
 
 def _rate_finding(history: FindingHistory, finding: TrackedFinding) -> Urgency:
@@ -147,14 +147,14 @@ def _rate_problem(problem: Problem, sent: SentAlert | None) -> Urgency:
     return _rate_transition(is_urgent=is_urgent, was_open=was_open)
 
 
-def _is_urgent_notice(record: FactRecord, notice: Notice) -> bool:
+def _is_urgent_notice(facts: Facts, notice: Notice) -> bool:
     """Return whether a notice pages. One about a hidden critical value does, unless its finding does."""
-    if not isinstance(record, FindingHistory):
+    if not isinstance(facts, FindingHistory):
         return bool(notice.fingerprint)
     if notice.severity is not SeverityLevel.CRITICAL or not notice.fingerprint:
         return False
-    for finding in record.findings:
-        known = _find_unpaged_value(record, finding) or record.sent.urgent.get(finding.revisions.id)
+    for finding in facts.findings:
+        known = _find_unpaged_value(facts, finding) or facts.sent.urgent.get(finding.revisions.id)
         if known and notice.fingerprint == f"{finding.key} {known.live_hash}":
             return False
     return True

@@ -14,8 +14,8 @@ from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.unmanaged import MAX_RETRY_TIME
 from driftwarden.findings.model.author import Writer
-from driftwarden.findings.model.facts import FactRecord
-from driftwarden.findings.storage.store import StoredRecord, locate_record
+from driftwarden.findings.model.facts import Facts
+from driftwarden.findings.storage.store import StoredFacts, locate_facts
 from driftwarden.reports.storage.keys import UNMANAGED, build_watchlist_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.stored_dataclasses import StoredDataclass
@@ -81,7 +81,7 @@ class UnmanagedResource(LenientModel):
         return (*WATCHED_TYPES, self.type).index(self.type)
 
 
-class Watchlist(FactRecord):
+class Watchlist(Facts):
     """The coordinator adds `windows` and `retained`. The scanner turns them into `resources`.
 
     Attributes:
@@ -126,9 +126,9 @@ class Watchlist(FactRecord):
         return self.model_copy(update=update)
 
 
-def locate_watchlist(bucket: ReportBucket, stack: StackId) -> StoredRecord[Watchlist]:
+def locate_watchlist(bucket: ReportBucket, stack: StackId) -> StoredFacts[Watchlist]:
     """Return the empty list of a placeholder stack, without a request."""
-    return locate_record(bucket, build_watchlist_key(stack), Watchlist(), f"{UNMANAGED}replaced/")
+    return locate_facts(bucket, build_watchlist_key(stack), Watchlist(), f"{UNMANAGED}replaced/")
 
 
 def build_logical_id(resource_type: str, physical_id: str) -> str:

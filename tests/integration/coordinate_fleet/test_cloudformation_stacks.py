@@ -171,7 +171,7 @@ def discover_stacks(fleet: FleetHarness) -> list[str]:
 
 def list_stored_messages(fleet: FleetHarness) -> list[str]:
     """Return the problems and notices that the discovery has left for the summary to send."""
-    state = locate_alert_state(ReportBucket(Clients(), "reports"), fleet.table["name"]).load().record
+    state = locate_alert_state(ReportBucket(Clients(), "reports"), fleet.table["name"]).load().content
     return [*(item.message for item in state.problems), *(item.message for item in state.pending_notices)]
 
 

@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.errors import PublishError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import SourceKind, StackId
-from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.notices.rules import RuleFileFacts
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import MemoryFleet
@@ -172,7 +172,7 @@ class TestTrustedAccount:
 
         functions = Functions(monkeypatch, is_fleet=False)
         functions.store_rules(TRUST)
-        monkeypatch.setattr(RuleRecord, "add_trust_notices", fail)
+        monkeypatch.setattr(RuleFileFacts, "add_trust_notices", fail)
         with pytest.raises(PublishError):  # It sets off the scanner's alarm.
             functions.scan(Api=[AGENT])
         with pytest.raises(PublishError):

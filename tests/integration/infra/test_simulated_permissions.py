@@ -20,7 +20,7 @@ from driftwarden.remediation.permissions.actions import (
     list_update_read_actions,
     list_write_actions,
 )
-from driftwarden.reports.storage.keys import build_rule_record_key
+from driftwarden.reports.storage.keys import build_rule_facts_key
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.resources.schema.store import list_known_types
@@ -407,7 +407,7 @@ def test_scanner_updates_only_the_record_of_its_ignore_file(
     }
     actions = ["s3:GetObject", "s3:PutObject"]
     for name, uri in files.items():
-        record = arn(f"s3:own-resource/{build_rule_record_key(uri)}")
+        record = arn(f"s3:own-resource/{build_rule_facts_key(uri)}")
         denied = SimulatedRole(assembly, role).list_denied(Request(action, record) for action in actions)
         assert denied == ([] if name in allowed else actions), name
 

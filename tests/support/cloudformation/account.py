@@ -191,4 +191,4 @@ def run_scanner(account: Account, monkeypatch: pytest.MonkeyPatch) -> Callable[.
 def get_states(account: Account) -> list[str]:
     bucket = ReportBucket(Clients(), os.environ["REPORTS_BUCKET"])
     (stack,) = bucket.list_stacks(HISTORIES)
-    return [finding.state for finding in load_history(bucket, stack).record.findings]
+    return [finding.state for finding in load_history(bucket, stack).content.findings]

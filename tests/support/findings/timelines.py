@@ -111,7 +111,7 @@ class ScanTimeline:
         updates: list[tuple[Update, str]] = [
             (update, message.grouping) for message in sent for update in message.updates
         ]
-        updates += [(update, update.alert_record.grouping) for update in without_message]
+        updates += [(update, update.sent_alert.grouping) for update in without_message]
         news = [pair for pair in updates if pair[0].change != "unchanged"]
         history = record_updates(history, news, {update.id for update in decision.held})
         history = history.model_copy(

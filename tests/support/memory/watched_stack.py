@@ -264,7 +264,7 @@ class WatchedStack(MemoryAws):
         self.live[name] = value
         bucket, now = ReportBucket(get_default_clients(), "reports"), format_timestamp(datetime.now(UTC))
         stored = load_history(bucket, self.id)
-        if stored.record.open_findings:
+        if stored.content.open_findings:
             stored.update(lambda old: mark_reverted(old, {self.locate(name)}, now))
 
     def lock(self) -> None:

@@ -75,7 +75,7 @@ def build_stack_document(history: FindingHistory, message: Message, report: Stor
         deployment=DEFAULT_DEPLOYMENT,
         redactor=Mock(),
         name=history.stack,
-        load_history=lambda _: Mock(record=history),
+        load_history=lambda _: Mock(content=history),
         load_report=lambda _: report,
     )
     return build_alert_document(message, history, context)

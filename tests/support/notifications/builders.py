@@ -15,7 +15,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import (
     Timeline,
 )
-from driftwarden.findings.model.sent import SentAlert, SentRecord
+from driftwarden.findings.model.sent import SentAlert, SentLog
 from driftwarden.notifications.causes import Cause, Change, Update
 from driftwarden.reports.document import Notice
 
@@ -25,7 +25,7 @@ LOW: Final = SeverityLevel.LOW
 A: Final = StackId("111122223333", "us-east-1", "A", SourceKind.CDKD)
 B: Final = StackId("111122223333", "us-east-1", "B", SourceKind.CDKD)
 ID: Final = "id"
-"""The default key of a finding or problem in `SentRecord`."""
+"""The default key of a finding or problem in `SentLog`."""
 
 DRIFT: Final = Cause(HIGH, "drift", "Queue Policy")
 TAG: Final = Cause(LOW, "drift", "Tags.Team")
@@ -111,7 +111,7 @@ def make_history(
 ) -> FindingHistory:
     """Return the history of stack A. `alert` is the topic's last alert about `ID`."""
     if alert:
-        fields["sent"] = SentRecord(alerts={ID: alert})
+        fields["sent"] = SentLog(alerts={ID: alert})
     return FindingHistory(
         stack=A.name,
         region=A.region,
@@ -124,5 +124,5 @@ def make_history(
 
 
 def make_update(change: Change = "new", cause: Cause = DRIFT, **fields: Any) -> Update:
-    fields = {"stack": A, "owner": "", "id": ID, "alert_record": make_sent(cause.level), **fields}
+    fields = {"stack": A, "owner": "", "id": ID, "sent_alert": make_sent(cause.level), **fields}
     return Update(change=change, cause=cause, **fields)

@@ -7,15 +7,15 @@ from typing import Any, TypeVar
 from unittest.mock import Mock
 
 from driftwarden.core.errors import PublishError
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import StoredRecord, load_history, locate_record
+from driftwarden.findings.storage.store import StoredFacts, load_history, locate_facts
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
 from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.secrets.by_value.redact import Redactor
 
-R = TypeVar("R", bound=FactRecord)
+R = TypeVar("R", bound=Facts)
 
 
 class MemorySender:
@@ -23,7 +23,7 @@ class MemorySender:
 
     Attributes:
         published: The accepted sns:Publish requests.
-        failing: The topics and key prefixes that reject writes. The sender's own record has the key `scope`.
+        failing: The topics and key prefixes that reject writes. The sender's own facts have the key `scope`.
         unsubscribed: The topics without a subscriber.
     """
 
@@ -46,12 +46,12 @@ class MemorySender:
             load_report=lambda _: None,
         )
 
-    def store(self, record: R) -> StoredRecord[R]:
+    def store(self, facts: R) -> StoredFacts[R]:
         key = "scope"
-        if isinstance(record, FindingHistory):
-            key = build_history_key(record.stack_id)
-        self._objects[key] = (record.to_json_bytes(), "etag")
-        return locate_record(self.bucket, key, record, "").load()
+        if isinstance(facts, FindingHistory):
+            key = build_history_key(facts.stack_id)
+        self._objects[key] = (facts.to_json_bytes(), "etag")
+        return locate_facts(self.bucket, key, facts, "").load()
 
     def _put(self, key: str, body: bytes, **_: str) -> str:
         if key.startswith(self.failing):

@@ -133,7 +133,7 @@ def deliver(destinations: SimpleNamespace) -> Callable[..., PublishResult]:
     def publish(document: ScanReport, trail: FakeCloudTrail | None = None, **settings: Any) -> PublishResult:
         inputs = None
         with suppress(PublishError):
-            inputs = assume_ends(document, load_history(destinations.bucket, document.stack_id).record)
+            inputs = assume_ends(document, load_history(destinations.bucket, document.stack_id).content)
         events = EventHistory(destinations.clients)
         if trail:
             events = trail.open()

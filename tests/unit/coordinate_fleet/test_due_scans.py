@@ -12,7 +12,7 @@ import pytest
 from coordinate_fleet import schedule, summary
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind
-from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from driftwarden.reports.storage.keys import build_stack_path
 from tests.support.notifications.builders import CRITICAL, EARLIER, NOTICE, A, make_finding, make_history
@@ -36,8 +36,8 @@ def ago(hours: float) -> str:
     return format_timestamp(datetime.now(UTC) - timedelta(hours=hours))
 
 
-def change_rules(*keys: str, changed_at: str = EARLIER) -> RuleRecord:
-    return RuleRecord(uri="", changed_at=changed_at, rules=dict.fromkeys(keys, ""))
+def change_rules(*keys: str, changed_at: str = EARLIER) -> RuleFileFacts:
+    return RuleFileFacts(uri="", changed_at=changed_at, rules=dict.fromkeys(keys, ""))
 
 
 def plan(monkeypatch: pytest.MonkeyPatch, history: Any, **case: Any) -> list[Any]:

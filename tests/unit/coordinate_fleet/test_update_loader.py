@@ -29,7 +29,7 @@ MEMBER = FleetMember(
     },
 )
 def test_history_proves_an_end(members: list[FleetMember], updated_at: str, is_conclusive: bool) -> None:
-    context = Mock(load_history=lambda _: Mock(record=make_history(updated_at=updated_at)), topics=())
+    context = Mock(load_history=lambda _: Mock(content=make_history(updated_at=updated_at)), topics=())
     loader = StackUpdateLoader(StackInventory(fleet="all", members=members), context, bool, NOW, Mock())
     loader.load_updates([A])
     assert (loader.unreadable, A in loader.health) == (set(), is_conclusive)

@@ -15,7 +15,7 @@ from driftwarden.findings.log.outbox import queue_events
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.notices.rules import (
-    RuleRecord,
+    RuleFileFacts,
     build_change_notice,
     describe_rule,
     hash_rule,
@@ -256,14 +256,14 @@ FOREIGN_RULE = parse_rule(logical_id="Queue", stack="B")
 )
 def test_rule_from_before_the_record(rule: Any, inherited: bool, stack_rules: Any, is_added: bool) -> None:
     key = identify_rule(rule)
-    record = RuleRecord(uri="", changed_at="", rules={key: ""}, inherited=[key] * inherited)
-    assert record.find_changes({key: rule}, make_history(rules=stack_rules)) == ([key] * is_added, {})
+    facts = RuleFileFacts(uri="", changed_at="", rules={key: ""}, inherited=[key] * inherited)
+    assert facts.find_changes({key: rule}, make_history(rules=stack_rules)) == ([key] * is_added, {})
 
 
 def test_added_and_removed_rules() -> None:
-    record = RuleRecord(uri="", changed_at="", rules={"old": "removed"})
+    facts = RuleFileFacts(uri="", changed_at="", rules={"old": "removed"})
     key = identify_rule(RULE)
-    changes = record.find_changes({key: RULE}, make_history(rules={"older": "removed earlier"}))
+    changes = facts.find_changes({key: RULE}, make_history(rules={"older": "removed earlier"}))
     assert changes == ([key], {"old": "removed", "older": "removed earlier"})
 
 
@@ -295,19 +295,19 @@ def test_description_keeps_a_reason_that_reads_like_a_missing_owner() -> None:
 def test_removed_override_has_the_level_that_it_set() -> None:
     override = parse_rule("severity", level="medium")
     keys = [identify_rule(override), identify_rule(RULE)]
-    record = RuleRecord(uri="", changed_at="", rules=dict.fromkeys(keys, ""))
+    facts = RuleFileFacts(uri="", changed_at="", rules=dict.fromkeys(keys, ""))
     # Without the levels, either rule can have been an override.
-    assert [record.rate_removal(key, None) for key in keys] == [HIGH, HIGH]
+    assert [facts.rate_removal(key, None) for key in keys] == [HIGH, HIGH]
 
-    record = record.model_copy(update={"override_levels": index_override_levels([override, RULE])})
-    assert [record.rate_removal(key, None) for key in keys] == ["medium", LOW]
+    facts = facts.model_copy(update={"override_levels": index_override_levels([override, RULE])})
+    assert [facts.rate_removal(key, None) for key in keys] == ["medium", LOW]
 
 
 def test_override_that_only_the_stack_remembers_has_the_level_that_it_set() -> None:
     override = parse_rule("severity", level="medium")
     history = track_rules(make_history(), make_evidence(make_scan(), rules=(override,)))
-    record = RuleRecord(uri="", changed_at="", rules={}, override_levels={})
-    assert record.rate_removal(hash_rule(override), history) == "medium"
+    facts = RuleFileFacts(uri="", changed_at="", rules={}, override_levels={})
+    assert facts.rate_removal(hash_rule(override), history) == "medium"
 
 
 def test_notice_of_a_change_has_only_a_known_author() -> None:

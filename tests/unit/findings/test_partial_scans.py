@@ -227,5 +227,5 @@ def test_unchanged_partial_scan_sends_no_alert(
     deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
     delivery = deliver(partial_report(finding(Outcome.CLEAN, "Other")))
     assert (delivery.alerted, delivery.repeat, delivery.failed) == (False, False, False)
-    (tracked,) = history_store.load_history(destinations.bucket, document().stack_id).record.findings
+    (tracked,) = history_store.load_history(destinations.bucket, document().stack_id).content.findings
     assert (tracked.state.value, tracked.timeline.count) == ("new", 1)

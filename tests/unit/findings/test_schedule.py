@@ -22,7 +22,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import (
     Timeline,
 )
-from driftwarden.findings.model.sent import SentAlert, SentRecord
+from driftwarden.findings.model.sent import SentAlert, SentLog
 from driftwarden.findings.schedule import is_scan_due
 from tests.support.notifications.builders import change_finding
 
@@ -49,7 +49,7 @@ HELD = change_finding(
 
 def build_alerted(at: str) -> dict[str, Any]:
     alert = SentAlert(revision=1, at=at, level=SeverityLevel.HIGH, live_hash="a")
-    return {"findings": [ALERTED], "sent": SentRecord(alerts={"k": alert})}
+    return {"findings": [ALERTED], "sent": SentLog(alerts={"k": alert})}
 
 
 CASES: dict[str, tuple[dict[str, Any], bool]] = {

@@ -8,8 +8,8 @@ from typing import Final
 import pytest
 
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.model.facts import AccountRecord
-from driftwarden.findings.model.sent import SentAlert, SentRecord
+from driftwarden.findings.model.facts import AccountFacts
+from driftwarden.findings.model.sent import SentAlert, SentLog
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.delivery import deliver
 from driftwarden.notifications.policy import decide
@@ -35,7 +35,7 @@ from tests.support.notifications.memory_sender import MemorySender
 LISTED: Final = Situation(now=NOW, routes=(Route.CHAT, Route.TOPIC))
 EVERY_SCAN: Final = replace(LISTED, settings=AlertSettings(every_scan=True))
 IN_CHAT: Final = make_update(route=Route.CHAT)
-OPEN: Final = make_update("unchanged", alert_record=make_sent(at=ago(days=2)))
+OPEN: Final = make_update("unchanged", sent_alert=make_sent(at=ago(days=2)))
 NOTICE_ID: Final = get_notice_id(NOTICE)
 
 
@@ -44,29 +44,29 @@ NOTICE_ID: Final = get_notice_id(NOTICE)
     [
         pytest.param({}, NOW, [False, False], id="unsent"),
         pytest.param({NOTICE_ID: make_sent()}, NOW, [False, False], id="recent"),
-        pytest.param({NOTICE_ID: OPEN.alert_record, ID: OPEN.alert_record}, NOW, [True, False], id="old"),
-        pytest.param({NOTICE_ID: OPEN.alert_record}, "", [False, False], id="no time"),
+        pytest.param({NOTICE_ID: OPEN.sent_alert, ID: OPEN.sent_alert}, NOW, [True, False], id="old"),
+        pytest.param({NOTICE_ID: OPEN.sent_alert}, "", [False, False], id="no time"),
     ],
 )
 def test_chat_skips_only_old_notices(on_topic: dict[str, SentAlert], now: str, covered: list[bool]) -> None:
-    history = make_history(NOTICE, make_finding(HIGH), sent=SentRecord(alerts=on_topic, chat={}))
+    history = make_history(NOTICE, make_finding(HIGH), sent=SentLog(alerts=on_topic, chat={}))
     assert [
         update.needs_no_message for update in list_updates(history, now) if update.route is Route.CHAT
     ] == covered
 
 
-DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
-    "turned off": ([IN_CHAT], SentRecord(), Situation(now=NOW), "silent"),
-    "reminder": ([OPEN], SentRecord(), EVERY_SCAN, "chat unchanged, topic unchanged"),
+DECISIONS: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
+    "turned off": ([IN_CHAT], SentLog(), Situation(now=NOW), "silent"),
+    "reminder": ([OPEN], SentLog(), EVERY_SCAN, "chat unchanged, topic unchanged"),
     "news replaces only its own reminder": (
         [IN_CHAT, OPEN, replace(OPEN, id="other")],
-        SentRecord(),
+        SentLog(),
         EVERY_SCAN,
         "chat new, chat unchanged, topic unchanged, topic unchanged",
     ),
     "news only for chat": (
         [replace(IN_CHAT, hold=Hold.DEPLOY), OPEN],
-        SentRecord(),
+        SentLog(),
         EVERY_SCAN,
         "chat new, topic unchanged",
     ),
@@ -74,7 +74,7 @@ DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
 
 
 @pytest.mark.parametrize(("updates", "sent", "situation", "expected"), DECISIONS.values(), ids=DECISIONS)
-def test_decision(updates: list[Update], sent: SentRecord, situation: Situation, expected: str) -> None:
+def test_decision(updates: list[Update], sent: SentLog, situation: Situation, expected: str) -> None:
     decision = decide(updates, sent, situation)
     lines = [
         f"{message.route} {update.change}" for message in decision.messages for update in message.updates
@@ -94,11 +94,11 @@ def test_decision(updates: list[Update], sent: SentRecord, situation: Situation,
 def test_recorded_fields(updates: list[Update], failing: tuple[str, ...], expected: str) -> None:
     sender = MemorySender(Route.CHAT)
     sender.failing = failing
-    record = deliver(
+    facts = deliver(
         sender.store(make_history(make_finding(HIGH))), updates, LISTED, sender.context
-    ).sender_record.record
-    names = [name for name in ("alerts", "chat", "known_authors") if getattr(record.sent, name)]
-    assert " ".join(names + ["problem"] * len(record.problems)) == expected
+    ).sender_facts.content
+    names = [name for name in ("alerts", "chat", "known_authors") if getattr(facts.sent, name)]
+    assert " ".join(names + ["problem"] * len(facts.problems)) == expected
 
 
 def test_unused_chat_is_never_behind() -> None:
@@ -108,7 +108,7 @@ def test_unused_chat_is_never_behind() -> None:
 def test_topic_needs_a_subscriber_without_chat() -> None:
     sender = MemorySender()
     sender.unsubscribed = ("topic",)
-    stored = sender.store(AccountRecord(problems=[make_problem()]))
-    outcome = deliver(stored, list_updates(stored.record, NOW), LISTED, sender.context)
+    stored = sender.store(AccountFacts(problems=[make_problem()]))
+    outcome = deliver(stored, list_updates(stored.content, NOW), LISTED, sender.context)
     assert outcome.lacks_subscriber
     assert not outcome.unsent

@@ -9,12 +9,12 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.model.facts import AccountRecord
+from driftwarden.findings.model.facts import AccountFacts
 from driftwarden.findings.model.finding import FindingState
-from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.sent import SentLog
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.causes import Change, Hold, Route, Update
-from driftwarden.notifications.claims import claim_record
+from driftwarden.notifications.claims import claim_facts
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import Situation
@@ -37,7 +37,7 @@ from tests.support.notifications.memory_sender import MemorySender
 
 FLEET: Final = Situation(now=NOW, fleet="shops")
 LISTED: Final = Situation(now=NOW)
-CLAIMED: Final = SentRecord(claimed_at=ago(minutes=1))
+CLAIMED: Final = SentLog(claimed_at=ago(minutes=1))
 
 
 @pytest.mark.parametrize(
@@ -52,33 +52,33 @@ CLAIMED: Final = SentRecord(claimed_at=ago(minutes=1))
     ],
 )
 def test_claim(since: str, takes_over: bool, is_claimed: bool) -> None:
-    stored = MemorySender().store(AccountRecord(sent=SentRecord(claimed_at=since)))
-    assert bool(claim_record(stored, NOW, takes_over=takes_over)) is is_claimed
-    assert (stored.load().record.sent.claimed_at == NOW) is is_claimed
+    stored = MemorySender().store(AccountFacts(sent=SentLog(claimed_at=since)))
+    assert bool(claim_facts(stored, NOW, takes_over=takes_over)) is is_claimed
+    assert (stored.load().content.sent.claimed_at == NOW) is is_claimed
 
 
 @pytest.mark.parametrize(("is_saved", "failing"), [(False, ()), (True, ("scope",))])
 def test_record_that_cannot_be_stored_needs_no_claim(is_saved: bool, failing: tuple[str, ...]) -> None:
     sender = MemorySender()
     sender.failing = failing
-    stored = replace(sender.store(AccountRecord()), is_saved=is_saved)
-    assert claim_record(stored, NOW) is stored
+    stored = replace(sender.store(AccountFacts()), is_saved=is_saved)
+    assert claim_facts(stored, NOW) is stored
 
 
 @pytest.mark.parametrize(
     ("record", "messages", "writes"),
     [
-        pytest.param(AccountRecord(), 0, 0, id="nothing due"),
-        pytest.param(AccountRecord(problems=[make_problem()]), 1, 2, id="message"),
+        pytest.param(AccountFacts(), 0, 0, id="nothing due"),
+        pytest.param(AccountFacts(problems=[make_problem()]), 1, 2, id="message"),
         pytest.param(
-            AccountRecord(problems=[make_problem(kind="undelivered", ended_at=NOW)]), 0, 2, id="silent"
+            AccountFacts(problems=[make_problem(kind="undelivered", ended_at=NOW)]), 0, 2, id="silent"
         ),
-        pytest.param(AccountRecord(problems=[make_problem()], sent=CLAIMED), 0, 0, id="another sender"),
+        pytest.param(AccountFacts(problems=[make_problem()], sent=CLAIMED), 0, 0, id="another sender"),
     ],
 )
-def test_shared_record(record: AccountRecord, messages: int, writes: int) -> None:
+def test_shared_record(facts: AccountFacts, messages: int, writes: int) -> None:
     sender = MemorySender()
-    deliver_shared(sender.store(record), LISTED, sender.context)
+    deliver_shared(sender.store(facts), LISTED, sender.context)
     assert len(sender.published) == messages
     assert sender.bucket.put.call_count == writes
 
@@ -100,13 +100,13 @@ def test_outcome(failing: tuple[str, ...], unsubscribed: tuple[str, ...], expect
     sender.unsubscribed = unsubscribed
     history = sender.store(make_history(make_finding(HIGH)))
 
-    updates = list_updates(history.record, NOW, routes=sender.context.topics)
-    outcome = deliver(sender.store(AccountRecord()), updates, FLEET, sender.context)
+    updates = list_updates(history.content, NOW, routes=sender.context.topics)
+    outcome = deliver(sender.store(AccountFacts()), updates, FLEET, sender.context)
 
     words = [name for name in ("unsent", "failures", "lacks_subscriber") if getattr(outcome, name)]
     if any(message.route is Route.TOPIC for message in outcome.sent):
         words.insert(0, "sent")
-    if has_due_topic_updates(history.load().record):
+    if has_due_topic_updates(history.load().content):
         words.append("due")
     assert " ".join(words) == expected
 
@@ -130,16 +130,16 @@ def test_end_is_sent_only_from_a_stored_history(situation: Situation, is_saved: 
 @pytest.mark.parametrize(
     ("sent", "updates", "writes"),
     [
-        pytest.param(SentRecord(notice_times=[EARLIER]), [], 0, id="nothing happened"),
+        pytest.param(SentLog(notice_times=[EARLIER]), [], 0, id="nothing happened"),
         pytest.param(CLAIMED, [], 1, id="the claim is released"),
-        pytest.param(SentRecord(), [make_update(cause=TAG, needs_no_message=True)], 1, id="silent update"),
-        pytest.param(SentRecord(), [make_update(hold=Hold.DEPLOY)], 0, id="held update"),
+        pytest.param(SentLog(), [make_update(cause=TAG, needs_no_message=True)], 1, id="silent update"),
+        pytest.param(SentLog(), [make_update(hold=Hold.DEPLOY)], 0, id="held update"),
     ],
 )
-def test_writes(sent: SentRecord, updates: list[Update], writes: int) -> None:
+def test_writes(sent: SentLog, updates: list[Update], writes: int) -> None:
     sender = MemorySender()
-    sender.store(make_history(make_finding(HIGH), sent=SentRecord(alerts={"gone": make_sent()})))
-    outcome = deliver(sender.store(AccountRecord(sent=sent)), updates, FLEET, sender.context)
+    sender.store(make_history(make_finding(HIGH), sent=SentLog(alerts={"gone": make_sent()})))
+    outcome = deliver(sender.store(AccountFacts(sent=sent)), updates, FLEET, sender.context)
     assert not outcome.errors
     assert sender.bucket.put.call_count == writes
 
@@ -149,7 +149,7 @@ def test_later_revision_is_not_recorded_before_a_transient_value(held: Update, i
     sender = MemorySender()
     history = sender.store(make_history(make_finding(HIGH)))
     outcome = deliver(history, [replace(held, hold=Hold.DEPLOY), make_update()], LISTED, sender.context)
-    assert (ID in outcome.sender_record.record.sent.alerts) is is_recorded
+    assert (ID in outcome.sender_facts.content.sent.alerts) is is_recorded
 
 
 @pytest.mark.parametrize(
@@ -166,7 +166,7 @@ def test_chat_problem_ends_when_a_message_is_published(
     sender = MemorySender(Route.CHAT)
     sender.failing = failing
     history = sender.store(make_history(make_finding(HIGH), make_problem(key="chat"), sent=CLAIMED))
-    (problem,) = deliver(history, updates, LISTED, sender.context).sender_record.record.problems
+    (problem,) = deliver(history, updates, LISTED, sender.context).sender_facts.content.problems
     assert (not problem.ended_at) is is_open
 
 
@@ -178,8 +178,6 @@ def test_message_about_thousands_of_stacks_loads_few_reports(change: Change) -> 
     context = replace(sender.context, load_history=lambda _: history, load_report=load_report)
     update = make_update(change)
     updates = [replace(update, stack=replace(A, name=f"Shop{number}")) for number in range(3_000)]
-    (message,) = decide(
-        updates, SentRecord(), replace(FLEET, settings=AlertSettings(every_scan=True))
-    ).messages
-    assert build_alert_document(message, AccountRecord(), context).stack_count == 3_000
+    (message,) = decide(updates, SentLog(), replace(FLEET, settings=AlertSettings(every_scan=True))).messages
+    assert build_alert_document(message, AccountFacts(), context).stack_count == 3_000
     assert 0 < load_report.call_count < 70

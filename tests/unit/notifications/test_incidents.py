@@ -10,9 +10,9 @@ import pytest
 
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import StackId
-from driftwarden.findings.model.facts import AccountRecord, FactRecord
+from driftwarden.findings.model.facts import AccountFacts, Facts
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState
-from driftwarden.findings.model.sent import Incident, IncidentMember, SentRecord
+from driftwarden.findings.model.sent import Incident, IncidentMember, SentLog
 from driftwarden.notifications.alert.alarm import Alarm
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.alert.message import MAX_BYTES
@@ -46,8 +46,8 @@ from tests.support.notifications.builders import (
 from tests.support.notifications.memory_sender import MemorySender
 from tests.support.notifications.pager import URGENT_TOPIC
 
-PAGED: Final = SentRecord(urgent={ID: make_sent(CRITICAL, incident="old")})
-ANSWERED: Final = SentRecord(urgent={ID: make_sent(None)})
+PAGED: Final = SentLog(urgent={ID: make_sent(CRITICAL, incident="old")})
+ANSWERED: Final = SentLog(urgent={ID: make_sent(None)})
 EXPOSED: Final = make_finding(CRITICAL)
 FIXED: Final = make_finding(CRITICAL, state=FindingState.RESOLVED)
 ACCEPTED: Final = make_finding(CRITICAL, state=FindingState.ACCEPTED)
@@ -56,7 +56,7 @@ NAMED: Final = replace(ACCEPTED, suppression=Suppression(kind=SuppressionKind.RU
 FAILED: Final = make_finding(HIGH, logical_id=SCAN_FAILURE_ID, type="")
 HIDDEN: Final = NOTICE.model_copy(update={"severity": CRITICAL, "fingerprint": EXPOSED.fingerprint})
 
-FACTS: Final[dict[str, tuple[FactRecord, str]]] = {
+FACTS: Final[dict[str, tuple[Facts, str]]] = {
     "critical": (make_history(EXPOSED), "new"),
     "high": (make_history(make_finding(HIGH), failed_scans=2), ""),
     "paged": (make_history(EXPOSED, sent=PAGED), "unchanged"),
@@ -83,7 +83,7 @@ FACTS: Final[dict[str, tuple[FactRecord, str]]] = {
     "hidden": (make_history(HIDDEN, make_finding(HIGH, logical_id="Other")), "brief notice"),
     "hidden by a rule that names it": (make_history(HIDDEN, suppressed=[NAMED]), "brief notice"),
     "another value is hidden": (
-        make_history(HIDDEN, FIXED, sent=SentRecord(urgent={ID: make_sent(None, 2)})),
+        make_history(HIDDEN, FIXED, sent=SentLog(urgent={ID: make_sent(None, 2)})),
         "brief notice",
     ),
     "hidden high": (make_history(HIDDEN.model_copy(update={"severity": HIGH})), ""),
@@ -92,7 +92,7 @@ FACTS: Final[dict[str, tuple[FactRecord, str]]] = {
     "two failed scans": (make_history(FAILED, failed_scans=2), "new"),
     "failed again before the end was sent": (make_history(FAILED, failed_scans=1, sent=PAGED), "unchanged"),
     "lost watch once": (make_history(make_problem(is_lost_watch=True), sent=ANSWERED), ""),
-    "lost watch twice": (AccountRecord(problems=[make_problem(is_lost_watch=True, runs=2)]), "new"),
+    "lost watch twice": (AccountFacts(problems=[make_problem(is_lost_watch=True, runs=2)]), "new"),
     "lost watch paged": (make_history(make_problem(is_lost_watch=True), sent=PAGED), "unchanged"),
     "watch is back": (make_history(make_problem(is_lost_watch=True, ended_at=NOW), sent=PAGED), "over"),
     "another problem": (make_history(make_problem(runs=2)), ""),
@@ -100,19 +100,19 @@ FACTS: Final[dict[str, tuple[FactRecord, str]]] = {
 
 
 def format_update(update: Update) -> str:
-    if update.alert_record.is_open:
+    if update.sent_alert.is_open:
         return update.change
     text = f"brief {update.change}"
     if update.needs_no_message:
         text = "over"
-    if update.alert_record.live_hash:
+    if update.sent_alert.live_hash:
         text += " remembered"
     return text
 
 
 @pytest.mark.parametrize(("record", "expected"), FACTS.values(), ids=FACTS)
-def test_update(record: FactRecord, expected: str) -> None:
-    updates = [update for update in list_updates(record, NOW) if update.route is Route.URGENT]
+def test_update(facts: Facts, expected: str) -> None:
+    updates = [update for update in list_updates(facts, NOW) if update.route is Route.URGENT]
     assert ", ".join(map(format_update, updates)) == expected
 
 
@@ -129,24 +129,24 @@ def test_value_keeps_its_id_when_its_rule_is_withdrawn(was_suppressed: bool) -> 
     assert (shown.value_id == hidden.value_id) is was_suppressed
 
 
-def make_incident(*stacks: StackId, **fields: bool) -> SentRecord:
+def make_incident(*stacks: StackId, **fields: bool) -> SentLog:
     members = [
         IncidentMember(stack=build_stack_path(stack), id=ID, value_id="1", **fields) for stack in stacks
     ]
-    return SentRecord(incidents={"old": Incident(paged_at=ago(minutes=1), members=members)})
+    return SentLog(incidents={"old": Incident(paged_at=ago(minutes=1), members=members)})
 
 
 NEW: Final = make_update(route=Route.URGENT, value_id="1")
 IN_B: Final = replace(NEW, stack=B)
-OPEN: Final = replace(NEW, change="unchanged", alert_record=PAGED.urgent[ID])
-OVER: Final = replace(NEW, change="ended", needs_no_message=True, value_id="", alert_record=make_sent(None))
-NONE: Final = SentRecord()
+OPEN: Final = replace(NEW, change="unchanged", sent_alert=PAGED.urgent[ID])
+OVER: Final = replace(NEW, change="ended", needs_no_message=True, value_id="", sent_alert=make_sent(None))
+NONE: Final = SentLog()
 BRIEF: Final = make_incident(A, is_brief=True)
 RUN: Final = Situation(now=NOW, fleet="shops", routes=(Route.URGENT,), loaded_stacks=(A, B, None))
 EVENT: Final = replace(RUN, is_run=False, loaded_stacks=(A,))
 RETRY: Final = replace(RUN, retries_pages=True)
 
-DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
+DECISIONS: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
     "one stack": ([NEW], NONE, RUN, "page A"),
     "two stacks": ([NEW, IN_B], NONE, RUN, "page 2-stacks cause"),
     "a fleet": ([replace(NEW, stack=None)], NONE, RUN, "page shops cause"),
@@ -161,21 +161,21 @@ DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "open without its incident": ([OPEN], NONE, RUN, "page old"),
     "problem without its incident": ([replace(OPEN, stack=None)], NONE, RUN, "page old cause"),
     "incidents are unreadable": ([OPEN], NONE, replace(RUN, loaded_stacks=()), ""),
-    "paged without an incident": ([replace(OPEN, alert_record=make_sent(at=ago(days=30)))], NONE, RUN, ""),
+    "paged without an incident": ([replace(OPEN, sent_alert=make_sent(at=ago(days=30)))], NONE, RUN, ""),
     "over": ([OVER], make_incident(A), EVENT, "1 ended"),
     "other stacks were not read": ([OVER], make_incident(A, B), EVENT, "1 ended"),
     "no longer watched": ([], make_incident(A, B), RUN, "2 ended"),
     "no urgent topic": ([], make_incident(A), replace(RUN, routes=(Route.TOPIC,)), ""),
     "brief after an event": ([], BRIEF, EVENT, ""),
     "brief during a run": ([], BRIEF, replace(RUN, run_started=EARLIER), ""),
-    "brief and repeated": ([replace(NEW, alert_record=OVER.alert_record)], BRIEF, RUN, "page old"),
+    "brief and repeated": ([replace(NEW, sent_alert=OVER.sent_alert)], BRIEF, RUN, "page old"),
     "brief finding returns": ([replace(NEW, value_id="2")], BRIEF, RUN, "page A, 1 ended"),
     "brief after a run": ([], BRIEF, RUN, "1 ended"),
 }
 
 
 @pytest.mark.parametrize(("updates", "sent", "situation", "expected"), DECISIONS.values(), ids=DECISIONS)
-def test_decision(updates: list[Update], sent: SentRecord, situation: Situation, expected: str) -> None:
+def test_decision(updates: list[Update], sent: SentLog, situation: Situation, expected: str) -> None:
     decision = decide(updates, sent, situation)
     lines = [f"page {page.incident.rsplit('-', 1)[0]} {page.grouping}".strip() for page in decision.messages]
     lines += [f"{len(members)} ended" for members in decision.ended_members.values()]
@@ -205,15 +205,15 @@ def list_states(sender: MemorySender) -> str:
     ],
 )
 def test_delivery(
-    sent: SentRecord, updates: list[Update], failing: tuple[str, ...], states: str, members: list[int]
+    sent: SentLog, updates: list[Update], failing: tuple[str, ...], states: str, members: list[int]
 ) -> None:
     sender = MemorySender(Route.URGENT)
     sender.failing = failing
     sender.store(make_history(EXPOSED))
-    scope = sender.store(AccountRecord(sent=sent))
+    scope = sender.store(AccountFacts(sent=sent))
     assert bool(deliver(scope, updates, RUN, sender.context).failures) is bool(failing)
     assert list_states(sender) == states
-    assert [len(incident.members) for incident in scope.load().record.sent.incidents.values()] == members
+    assert [len(incident.members) for incident in scope.load().content.sent.incidents.values()] == members
 
 
 @pytest.mark.parametrize(("is_saved", "failing"), [(False, ()), (True, ("scope",))])
@@ -224,8 +224,8 @@ def test_stack_keeps_its_part_of_an_unsaved_incident(
     sender = MemorySender(Route.URGENT)
     sender.failing = failing
     history = sender.store(make_history(EXPOSED))
-    deliver(replace(sender.store(AccountRecord()), is_saved=is_saved), [NEW, other], RUN, sender.context)
-    (incident,) = history.load().record.sent.incidents.values()
+    deliver(replace(sender.store(AccountFacts()), is_saved=is_saved), [NEW, other], RUN, sender.context)
+    (incident,) = history.load().content.sent.incidents.values()
     assert [member.stack for member in incident.members] == [build_stack_path(A)]
     assert not incident.members[0].is_pending
 
@@ -251,19 +251,19 @@ def test_sender_without_an_urgent_topic_has_no_pager() -> None:
 
 def test_failed_end_of_an_accounts_incident_is_retried() -> None:
     sender = MemorySender(Route.URGENT)
-    stored = sender.store(AccountRecord(problems=[make_problem(is_lost_watch=True, runs=2)]))
-    stored = deliver_shared(stored, Situation(now=NOW), sender.context).sender_record
-    stored = stored.update(lambda record: record.track_problems([], lambda _: True, NOW))
+    stored = sender.store(AccountFacts(problems=[make_problem(is_lost_watch=True, runs=2)]))
+    stored = deliver_shared(stored, Situation(now=NOW), sender.context).sender_facts
+    stored = stored.update(lambda facts: facts.track_problems([], lambda _: True, NOW))
     for failing in (("urgent",), (), ()):
         sender.failing = failing
-        stored = deliver_shared(stored, Situation(now=NOW), sender.context).sender_record
+        stored = deliver_shared(stored, Situation(now=NOW), sender.context).sender_facts
     assert list_states(sender) == "ALARM OK"
 
 
 @pytest.mark.parametrize("character", ["a", '"', "\N{SNOWMAN}"])
 def test_page_of_the_largest_alert_fits_in_an_sns_message(character: str) -> None:
     page = Message(Route.URGENT, "", "cause", [make_update(stack=None, item=make_problem())])
-    document = build_alert_document(page, AccountRecord(), MemorySender().context)
+    document = build_alert_document(page, AccountFacts(), MemorySender().context)
     lines = 500 * [20 * character]
     document = document.model_copy(update={"subject": 100 * "s", "introduction": lines, "next_steps": lines})
     alert = Alarm(100 * "d", 117 * "i", URGENT_TOPIC, NOW).render_page(document)
@@ -276,7 +276,7 @@ def test_pending_page_is_repeated_only_for_a_subscriber(unsubscribed: tuple[str,
     sender = MemorySender(Route.URGENT)
     sender.unsubscribed = unsubscribed
     sender.store(make_history(EXPOSED))
-    scope = sender.store(AccountRecord(sent=make_incident(A, is_pending=True)))
+    scope = sender.store(AccountFacts(sent=make_incident(A, is_pending=True)))
     deliver(scope, [OPEN], RUN, sender.context)
     assert list_states(sender) == states
 
@@ -284,6 +284,6 @@ def test_pending_page_is_repeated_only_for_a_subscriber(unsubscribed: tuple[str,
 def test_received_page_needs_no_further_sns_request() -> None:
     sender = MemorySender(Route.URGENT)
     clients = Mock()
-    scope = sender.store(AccountRecord(sent=make_incident(A)))
+    scope = sender.store(AccountFacts(sent=make_incident(A)))
     deliver(scope, [OPEN], RUN, replace(sender.context, clients=clients))
     assert not clients.mock_calls

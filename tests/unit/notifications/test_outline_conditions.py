@@ -11,9 +11,9 @@ import pytest
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.finding import SUPPRESSED_STATES, FindingState, TrackedFinding
-from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.causes import ENDED_PROBLEM, Cause, Route, Update
@@ -66,7 +66,7 @@ def build(
     updates: list[Update],
     findings: list[TrackedFinding] | None = None,
     scan: ScanReport = CLEAN,
-    sender: FactRecord | None = None,
+    sender: Facts | None = None,
     **message: Any,
 ) -> AlertDocument:
     """Describe a message. Each stack has the same findings, and None makes its history unreadable."""
@@ -76,7 +76,7 @@ def build(
     def load_history(_: StackId) -> Mock:
         if findings is None:
             raise PublishError("Denied.")
-        return Mock(spec=["record"], record=history)
+        return Mock(spec=["record"], facts=history)
 
     context = SenderContext(
         clients=Mock(),
@@ -414,6 +414,6 @@ def test_alert_about_a_rule_file(uri: str, kind: Any, headline: str, options: st
     update = make_update(
         "notice", Cause(HIGH, "notice", kind), stack=None, item=Notice(kind=kind, message="Text.")
     )
-    alert = build([update], [], sender=RuleRecord(uri=uri, changed_at="", rules={}))
+    alert = build([update], [], sender=RuleFileFacts(uri=uri, changed_at="", rules={}))
     assert (alert.headline, alert.grouping) == (headline, "")
     assert alert.next_steps[-1].endswith(f"rules show{options}")

@@ -17,7 +17,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import Severity, SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState
-from driftwarden.findings.model.facts import FactRecord, Problem
+from driftwarden.findings.model.facts import Facts, Problem
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.fleet.discovery.alert_state import AlertState
@@ -35,7 +35,7 @@ from tests.support.notifications.alerts import assume_ends
 from tests.support.reports.builders import ScannedResource, make_report
 from tests.support.reports.fixtures import make_scan_metadata
 
-R = TypeVar("R", bound=FactRecord)
+R = TypeVar("R", bound=Facts)
 
 MINUTE: Final = timedelta(minutes=1)
 WEEK: Final = timedelta(days=7)
@@ -254,9 +254,7 @@ def format_decision(decision: DeliveryPlan) -> Iterator[str]:
     for message in decision.messages:
         items = [format_update(update) for update in message.updates]
         yield f"{message.route} {message.grouping}".strip() + ": " + ", ".join(items)
-    yield from (
-        f"silent {update.alert_record.grouping}: {format_update(update)}" for update in decision.silent
-    )
+    yield from (f"silent {update.sent_alert.grouping}: {format_update(update)}" for update in decision.silent)
     yield from (f"digest: {format_update(update)}" for update in decision.deferred)
     yield from (
         f"held {update.hold and update.hold.name}: {format_update(update)}" for update in decision.held
@@ -273,17 +271,17 @@ def build_report(name: str, step: Step, finished: datetime) -> ScanReport:
     return build_scan_report(make_report(result, ref=ref, origin=origin, **step.report), **options)
 
 
-def record_decision(record: R, stack: StackId | None, decision: DeliveryPlan) -> R:
+def record_decision(facts: R, stack: StackId | None, decision: DeliveryPlan) -> R:
     sent: list[tuple[Update, str]] = [
         (u, m.grouping) for m in decision.messages if m.route is not Route.CHAT for u in m.updates
     ]
-    sent += ((update, update.alert_record.grouping) for update in (*decision.silent, *decision.deferred))
+    sent += ((update, update.sent_alert.grouping) for update in (*decision.silent, *decision.deferred))
     news = [
         (update, grouping)
         for update, grouping in sent
         if update.stack == stack and update.change != "unchanged"
     ]
-    return record_updates(record, news, {update.id for update in decision.held})
+    return record_updates(facts, news, {update.id for update in decision.held})
 
 
 @pytest.mark.parametrize("steps", CASES.values(), ids=CASES)
@@ -306,8 +304,8 @@ def test_decision(steps: list[Step]) -> None:
 
         situation = Situation(now=now, fleet="shops", **step.situation)
         updates = []
-        for record in (state, *histories.values()):
-            updates += list_updates(record, now, routes=situation.routes)
+        for facts in (state, *histories.values()):
+            updates += list_updates(facts, now, routes=situation.routes)
         decision = decide(updates, state.sent, situation)
 
         assert list(format_decision(decision)) == list(step.expected), f"step {number}"

@@ -8,7 +8,7 @@ from typing import Final
 import pytest
 
 from driftwarden.core.rules.alert_settings import AlertSettings
-from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.sent import SentLog
 from driftwarden.notifications.causes import Hold, Route, Update, compute_id
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 from driftwarden.notifications.grouping import Message
@@ -56,10 +56,10 @@ INITIAL: Final = make_update(is_from_first_scan=True)
 HELD: Final = make_update(hold=Hold.DEPLOY)
 OPEN: Final = make_update("unchanged")
 
-EMPTY: Final = SentRecord()
+EMPTY: Final = SentLog()
 KNOWN_TAG: Final = record_authors(EMPTY, [Message(Route.TOPIC, "", "", [NEW_TAG])], [], NOW, [LOW])
-JUST_SENT: Final = SentRecord(recent_causes={compute_id(*DRIFT): NOW})
-MANY_NOTICES: Final = SentRecord(notice_times=10 * [NOW])
+JUST_SENT: Final = SentLog(recent_causes={compute_id(*DRIFT): NOW})
+MANY_NOTICES: Final = SentLog(notice_times=10 * [NOW])
 
 RUN: Final = Situation(now=NOW, fleet="shops")
 EVENT: Final = replace(RUN, is_run=False)
@@ -69,7 +69,7 @@ SHORT_LIVED: Final = replace(RUN, short_lived=[A])
 WITH_ACCOUNT: Final = replace(RUN, outage_stacks={A})
 OUTAGE_ON_EVERY_SCAN: Final = replace(EVERY_SCAN, outage_stacks={A})
 
-CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
+CASES: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
     "missing route": ([replace(NEW, route=Route.URGENT, needs_no_message=True)], EMPTY, RUN, ""),
     "covered": ([replace(NEW, needs_no_message=True)], EMPTY, RUN, "silent cause"),
     "short-lived stack": ([DELETION], EMPTY, SHORT_LIVED, "digest"),
@@ -111,7 +111,7 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "unsaved end": ([TAG_END], EMPTY, replace(RUN, is_saved=False), "UNSAVED"),
     "unsaved finding": ([NEW], EMPTY, replace(RUN, is_saved=False), "new"),
     "too many notices": ([RULE_CHANGE], MANY_NOTICES, RUN, "TOO_MANY"),
-    "many old notices": ([RULE_CHANGE], SentRecord(notice_times=10 * [EARLIER]), RUN, "cause notice"),
+    "many old notices": ([RULE_CHANGE], SentLog(notice_times=10 * [EARLIER]), RUN, "cause notice"),
     "a stack's notice after many": ([make_update("notice")], MANY_NOTICES, RUN, "notice"),
     "problem after many notices": ([replace(NEW, stack=None)], MANY_NOTICES, RUN, "cause new"),
     "first finding after an event": ([INITIAL], EMPTY, EVENT, "NEXT_RUN"),
@@ -135,7 +135,7 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
         "new, unchanged",
     ),
     "inventory with every-scan": (
-        [replace(OPEN, alert_record=make_sent(grouping="inventory"))],
+        [replace(OPEN, sent_alert=make_sent(grouping="inventory"))],
         EMPTY,
         EVERY_SCAN,
         "",
@@ -156,10 +156,10 @@ def format_message(message: Message) -> str:
 
 
 @pytest.mark.parametrize(("updates", "sent", "situation", "expected"), CASES.values(), ids=CASES)
-def test_decision(updates: list[Update], sent: SentRecord, situation: Situation, expected: str) -> None:
+def test_decision(updates: list[Update], sent: SentLog, situation: Situation, expected: str) -> None:
     decision = decide(updates, sent, situation)
     lines = [format_message(message) for message in decision.messages]
-    lines += [f"silent {update.alert_record.grouping}" for update in decision.silent]
+    lines += [f"silent {update.sent_alert.grouping}" for update in decision.silent]
     lines += ["digest"] * len(decision.deferred)
     lines += [update.hold.name for update in decision.held if update.hold]
     assert ", ".join(lines) == expected
@@ -171,4 +171,4 @@ def test_decision(updates: list[Update], sent: SentRecord, situation: Situation,
 )
 def test_only_the_account_announces_the_end_of_its_outage(update: Update, is_open: bool) -> None:
     (silent,) = decide([update], EMPTY, WITH_ACCOUNT).silent
-    assert silent.alert_record.is_open is is_open
+    assert silent.sent_alert.is_open is is_open

@@ -123,7 +123,7 @@ def test_concurrent_history_writes_are_merged(
 
     destinations.bucket.client.put_object = put
     assert deliver(document(drifted, other)).problems == ()
-    history = history_store.load_history(destinations.bucket, document().stack_id).record
+    history = history_store.load_history(destinations.bucket, document().stack_id).content
     assert [(tracked.logical_id, tracked.timeline.count) for tracked in history.open_findings] == [
         ("Bucket", 2),
         ("Other", 2),

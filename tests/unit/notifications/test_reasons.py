@@ -11,7 +11,7 @@ from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.sent import IN_DIGEST, SentAlert, SentRecord
+from driftwarden.findings.model.sent import IN_DIGEST, SentAlert, SentLog
 from driftwarden.notifications.causes import Hold
 from driftwarden.notifications.reasons import explain_alerts
 from driftwarden.notifications.situation import Situation
@@ -96,7 +96,7 @@ REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
 
 
 def explain(history: FindingHistory, situation: Situation = LISTED, *, has_failed: bool = False) -> str:
-    [(_, reason)] = explain_alerts(history, SentRecord(), situation, has_failed=has_failed)
+    [(_, reason)] = explain_alerts(history, SentLog(), situation, has_failed=has_failed)
     return reason
 
 

@@ -7,8 +7,8 @@ from typing import Final
 
 import pytest
 
-from driftwarden.findings.model.facts import AccountRecord, FactRecord
-from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.facts import AccountFacts, Facts
+from driftwarden.findings.model.sent import SentLog
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.recording import record_updates
@@ -28,21 +28,21 @@ from tests.support.notifications.builders import (
     make_update,
 )
 
-END: Final = make_update("ended", alert_record=make_sent(None))
+END: Final = make_update("ended", sent_alert=make_sent(None))
 NOTICE_SENT: Final = replace(END, id=get_notice_id(NOTICE))
-ENDED: Final = AccountRecord(problems=[make_problem(ended_at=NOW)])
-PENDING: Final = AccountRecord(pending_notices=[NOTICE])
+ENDED: Final = AccountFacts(problems=[make_problem(ended_at=NOW)])
+PENDING: Final = AccountFacts(pending_notices=[NOTICE])
 
-FACTS: Final[dict[str, tuple[FactRecord, Update, list[str], bool]]] = {
+FACTS: Final[dict[str, tuple[Facts, Update, list[str], bool]]] = {
     "sent notice": (PENDING, NOTICE_SENT, [], False),
     "notice that a route lacks": (PENDING, NOTICE_SENT, [NOTICE_SENT.id], True),
     "another notice": (PENDING, END, [], True),
     "sent end": (ENDED, END, [], False),
     "end that a route lacks": (ENDED, END, [ID], True),
     "problem that ended during the delivery": (ENDED, make_update(), [], True),
-    "problem that is open": (AccountRecord(problems=[make_problem()]), END, [], True),
+    "problem that is open": (AccountFacts(problems=[make_problem()]), END, [], True),
     "problem that ended again": (
-        AccountRecord(problems=[make_problem(ended_at=NOW, revision=2)]),
+        AccountFacts(problems=[make_problem(ended_at=NOW, revision=2)]),
         END,
         [],
         True,
@@ -50,16 +50,16 @@ FACTS: Final[dict[str, tuple[FactRecord, Update, list[str], bool]]] = {
 }
 
 
-@pytest.mark.parametrize(("record", "update", "unsent", "is_kept"), FACTS.values(), ids=FACTS)
+@pytest.mark.parametrize(("facts", "update", "unsent", "is_kept"), FACTS.values(), ids=FACTS)
 def test_fact_is_kept_until_all_routes_have_it(
-    record: FactRecord, update: Update, unsent: list[str], is_kept: bool
+    facts: Facts, update: Update, unsent: list[str], is_kept: bool
 ) -> None:
-    after = record_updates(record, [(update, "")], unsent)
+    after = record_updates(facts, [(update, "")], unsent)
     assert bool(after.problems or after.pending_notices) is is_kept
 
 
 def test_last_revision_of_each_stored_finding_is_recorded() -> None:
-    updates = [make_update(alert_record=make_sent(revision=2)), make_update(), make_update(id="gone")]
+    updates = [make_update(sent_alert=make_sent(revision=2)), make_update(), make_update(id="gone")]
     after = record_updates(make_history(make_finding(HIGH)), [(update, "cause") for update in updates], [])
     assert after.sent.alerts == {ID: make_sent(revision=2, grouping="cause")}
 
@@ -70,7 +70,7 @@ def make_message(*updates: Update) -> Message:
 
 NEW_TAG: Final = make_update(cause=TAG)
 
-# A message, a field of `SentRecord`, and its value before and after.
+# A message, a field of `SentLog`, and its value before and after.
 FIELDS: Final[dict[str, tuple[Message, str, object, object]]] = {
     "sent cause": (make_message(NEW_TAG), "recent_causes", {"old": EARLIER}, {compute_id(*TAG): NOW}),
     "reminded cause": (make_message(make_update("unchanged")), "recent_causes", {"a": NOW}, {"a": NOW}),
@@ -82,5 +82,5 @@ FIELDS: Final[dict[str, tuple[Message, str, object, object]]] = {
 
 @pytest.mark.parametrize(("item", "name", "before", "after"), FIELDS.values(), ids=FIELDS)
 def test_field(item: Message, name: str, before: object, after: object) -> None:
-    sent = SentRecord().model_copy(update={name: before})
+    sent = SentLog().model_copy(update={name: before})
     assert getattr(record_messages(sent, [item], NOW), name) == after

@@ -15,7 +15,7 @@ from driftwarden.findings.authors.recording import MAX_REVISIONS
 from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, Writer
 from driftwarden.findings.model.finding import FindingState, Revision
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.sent import SentLog
 from driftwarden.findings.tracking.revisions import add_end, add_value
 from driftwarden.notifications.causes import Route, compute_id
 from driftwarden.notifications.changes import ChangeReader, FindingChange
@@ -106,7 +106,7 @@ class Sender:
 
     def __init__(self, **situation: Any) -> None:
         self.situation = Situation(now=NOW, **situation)
-        self.sent = SentRecord()
+        self.sent = SentLog()
         self.histories: dict[StackId, FindingHistory] = {
             stack: make_history(make_finding(key=stack.name, state=FindingState.NEW), stack=stack.name)
             for stack in (A, B)
@@ -154,7 +154,7 @@ class Sender:
         messages = [message for message in decision.messages if message.route is not failing]
         quiet = [*decision.silent, *decision.deferred]
         alerted = [(update, message.grouping) for message in messages for update in message.updates]
-        recorded = [*alerted, *((update, update.alert_record.grouping) for update in quiet)]
+        recorded = [*alerted, *((update, update.sent_alert.grouping) for update in quiet)]
         for stack, history in self.histories.items():
             own = [pair for pair in recorded if pair[0].stack == stack]
             self.histories[stack] = record_updates(history, own, (), has_chat=Route.CHAT in routes)
@@ -316,7 +316,7 @@ def test_person_that_an_earlier_release_stored_is_not_known(step: Revision) -> N
     sender.scan(TOOL)
     (scope,) = sender.sent.known_authors
     stored = {f"medium {compute_id(name)}": NOW for name in ("Admin/ana", "unknown")}
-    sender.sent = SentRecord(known_authors={scope: stored})
+    sender.sent = SentLog(known_authors={scope: stored})
     assert sender.scan(step) == "alert"
 
 

@@ -9,7 +9,7 @@ from typing import Final
 import pytest
 
 from driftwarden.findings.model.author import Author, AuthorState
-from driftwarden.findings.model.facts import AccountRecord, FactRecord
+from driftwarden.findings.model.facts import AccountFacts, Facts
 from driftwarden.findings.model.finding import (
     COVERAGE_GAP_ID,
     SCAN_FAILURE_ID,
@@ -18,7 +18,7 @@ from driftwarden.findings.model.finding import (
     TrackedFinding,
 )
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.sent import SentAlert, SentRecord
+from driftwarden.findings.model.sent import SentAlert, SentLog
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import Situation
@@ -51,7 +51,7 @@ HIDDEN: Final = NOTICE.model_copy(update={"fingerprint": OPEN.fingerprint, "seve
 SENT: Final = make_sent()
 GROUPED: Final = make_sent(grouping="cause")
 
-CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
+CHANGES: Final[dict[str, tuple[Facts, str]]] = {
     "unsent": (make_history(OPEN), "new"),
     "sent": (make_history(OPEN, alert=SENT), "unchanged"),
     "ended before its stack was destroyed": (make_history(RESOLVED, alert=SENT, destroyed_at=NOW), "ended"),
@@ -96,7 +96,7 @@ CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
         make_history(make_finding(HIGH, pending_since=NOW, awaits_deployment=True), alert=SENT),
         "changed DEPLOY, unchanged",
     ),
-    "problem": (AccountRecord(problems=[make_problem()]), "new"),
+    "problem": (AccountFacts(problems=[make_problem()]), "new"),
     "problem sent": (make_history(make_problem(), alert=SENT), "unchanged"),
     "problem got worse": (make_history(make_problem(revision=2), alert=SENT), "new"),
     "problem open after a recorded end": (make_history(make_problem(), alert=make_sent(None)), "new"),
@@ -107,8 +107,8 @@ CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
         make_history(make_problem(ended_at=NOW, kind="undelivered"), alert=SENT),
         "ended covered",
     ),
-    "notice": (AccountRecord(pending_notices=[NOTICE]), "notice"),
-    "notice sent": (make_history(NOTICE, sent=SentRecord(alerts={get_notice_id(NOTICE): SENT})), ""),
+    "notice": (AccountFacts(pending_notices=[NOTICE]), "notice"),
+    "notice sent": (make_history(NOTICE, sent=SentLog(alerts={get_notice_id(NOTICE): SENT})), ""),
     "lowered after a grouped alert": (make_history(HIDDEN, OPEN, alert=GROUPED), "notice covered, unchanged"),
     "lowered after its own alert": (make_history(HIDDEN, OPEN, alert=SENT), "notice, unchanged"),
     "lowered unsent": (make_history(HIDDEN, OPEN), "notice, new"),
@@ -117,11 +117,11 @@ CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
 
 OLD: Final = make_sent(at=ago(days=1))
 FIELDS: Final[dict[str, tuple[FindingHistory, str, object]]] = {
-    "time of a later alert": (make_history(OPEN, alert=make_sent(at=NOW)), "alert_record.at", NOW),
-    "time without a value": (make_history(make_finding(), alert=OLD), "alert_record.at", OLD.at),
+    "time of a later alert": (make_history(OPEN, alert=make_sent(at=NOW)), "sent_alert.at", NOW),
+    "time without a value": (make_history(make_finding(), alert=OLD), "sent_alert.at", OLD.at),
     "time beside held news": (
         make_history(make_finding(HIGH, HIGH, pending_since=NOW), alert=OLD),
-        "alert_record.at",
+        "sent_alert.at",
         OLD.at,
     ),
     "first scan": (make_history(change_finding(OPEN, is_initial=True)), "is_from_first_scan", True),
@@ -139,9 +139,9 @@ FIELDS: Final[dict[str, tuple[FindingHistory, str, object]]] = {
         "other_accounts",
         (),
     ),
-    "alert_record of drift": (make_history(OPEN), "exit_status", 1),
-    "alert_record of a gap": (make_history(GAP), "exit_status", 2),
-    "alert_record of a listed value": (
+    "sent_alert of drift": (make_history(OPEN), "exit_status", 1),
+    "sent_alert of a gap": (make_history(GAP), "exit_status", 2),
+    "sent_alert of a listed value": (
         make_history(NOTICE, change_finding(OPEN, is_drift=False)),
         "exit_status",
         0,
@@ -157,8 +157,8 @@ FIELDS: Final[dict[str, tuple[FindingHistory, str, object]]] = {
 }
 
 
-def list_for_topic(record: FactRecord) -> list[Update]:
-    return [update for update in list_updates(record, NOW) if update.route is Route.TOPIC]
+def list_for_topic(facts: Facts) -> list[Update]:
+    return [update for update in list_updates(facts, NOW) if update.route is Route.TOPIC]
 
 
 def format_change(update: Update) -> str:
@@ -171,8 +171,8 @@ def format_change(update: Update) -> str:
 
 
 @pytest.mark.parametrize(("record", "expected"), CHANGES.values(), ids=CHANGES)
-def test_change(record: FactRecord, expected: str) -> None:
-    assert ", ".join(map(format_change, list_for_topic(record))) == expected
+def test_change(facts: Facts, expected: str) -> None:
+    assert ", ".join(map(format_change, list_for_topic(facts))) == expected
 
 
 @pytest.mark.parametrize(("history", "name", "expected"), FIELDS.values(), ids=FIELDS)
@@ -247,7 +247,7 @@ EDITS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
 
 @pytest.mark.parametrize(("finding", "alert", "expected"), EDITS.values(), ids=EDITS)
 def test_edits(finding: TrackedFinding, alert: SentAlert | None, expected: str) -> None:
-    decision = decide(list_for_topic(make_history(finding, alert=alert)), SentRecord(), Situation(now=NOW))
+    decision = decide(list_for_topic(make_history(finding, alert=alert)), SentLog(), Situation(now=NOW))
     due = [update for message in decision.messages for update in message.updates]
     lines = [format_change(update) for update in (*due, *decision.held)]
     lines += [f"{update.change} silent" for update in decision.silent]
@@ -260,5 +260,5 @@ def test_no_author_stops_a_page() -> None:
     recent = make_edited(BY_TOOL, state=FindingState.NEW).revisions.recent
     history = make_history(replace(finding, revisions=replace(finding.revisions, recent=recent)))
     situation = Situation(now=NOW, routes=(Route.URGENT,))
-    (page,) = decide(list_updates(history, NOW), SentRecord(), situation).messages
+    (page,) = decide(list_updates(history, NOW), SentLog(), situation).messages
     assert [format_change(update) for update in page.updates] == ["new"]

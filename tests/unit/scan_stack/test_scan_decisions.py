@@ -79,7 +79,7 @@ def delays(monkeypatch: pytest.MonkeyPatch) -> list[timedelta]:
 )
 def test_skipped_scan(monkeypatch: pytest.MonkeyPatch, fields: Any, quiet_scans: int, reason: str) -> None:
     monkeypatch.setattr(
-        partial, "load_history", lambda *_: Mock(record=make_history(quiet_scans=quiet_scans))
+        partial, "load_history", lambda *_: Mock(content=make_history(quiet_scans=quiet_scans))
     )
     if not reason:
         partial.check_scan_needed(make_context(**fields))
@@ -137,7 +137,7 @@ def test_skipped_event_is_queued_or_noted(
     history: Any,
     outcome: Any,
 ) -> None:
-    stored = Mock(record=make_history(**history))
+    stored = Mock(content=make_history(**history))
     monkeypatch.setattr(partial, "load_history", lambda *_: stored)
     partial.skip_scan(make_context(**fields), ScanSkipped(reason="busy", **skipped))
     assert (len(delays), stored.update.call_count) == outcome
@@ -199,7 +199,7 @@ def respond(
     scan: ScanReport, history: Any = None, *, is_stored: bool = True, **outcome: Any
 ) -> dict[str, Any]:
     report = Mock(document=scan, location=Mock(key="key") if is_stored else None)
-    stored = Mock(report=report, history=Mock(record=history or make_history()), errors=(), failures=())
+    stored = Mock(report=report, history=Mock(content=history or make_history()), errors=(), failures=())
     fields = {"errors": [], "failures": [], "sent": [], "lacks_subscriber": False}
     return build_response(stored, Mock(**(fields | outcome)))
 

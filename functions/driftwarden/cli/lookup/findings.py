@@ -98,7 +98,7 @@ def load_stored_finding(
     stored = load_supported_history(bucket, stack)
     if stored.error:
         session.out.warn(f"the record of earlier findings {stored.error}. It is shown as empty.")
-    history = stored.record
+    history = stored.content
     tracked = _find_tracked(history, name)
 
     stack_data = StoredFinding(stack, history, load_latest_report(bucket, stack))

@@ -138,7 +138,7 @@ def _search_histories(session: CommandSession, query: StackQuery, name: str) -> 
 
 def _search_history(bucket: ReportBucket, stack: StackId, name: str) -> list[NamedResource]:
     """Return an entry for each finding of the resource, the most recently seen last."""
-    history = load_supported_history(bucket, stack).record
+    history = load_supported_history(bucket, stack).content
     findings = sorted(
         history.findings_by_id.values(), key=lambda item: (item.is_open, item.timeline.last_seen)
     )

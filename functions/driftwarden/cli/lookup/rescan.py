@@ -54,7 +54,7 @@ def confirm_hidden(session: CommandSession, findings: Sequence[SelectedFinding])
     """Run the scanners of findings that were just accepted or ignored, and warn of each that stays open."""
     by_stack = group_by(findings, lambda item: item.stack)
     for stack in rescan_stacks(session, by_stack):
-        history = load_history(require_reports_bucket(session), stack).record
+        history = load_history(require_reports_bucket(session), stack).content
         open_ids = set(map(history.get_id, history.open_findings))
         for item in by_stack[stack]:
             if item.id in open_ids:

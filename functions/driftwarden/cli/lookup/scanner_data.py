@@ -67,7 +67,7 @@ def list_recorded_regions(session: CommandSession, name: str) -> list[str]:
 def find_scanner(bucket: ReportBucket, stack: StackId) -> ScannerInfo | None:
     """Return the scanner of a stack, or None if it has none or its history cannot be read."""
     with suppress(PublishError):
-        if last := load_history(bucket, stack).record.last_scan:
+        if last := load_history(bucket, stack).content.last_scan:
             return last.scanner
     return None
 
@@ -118,7 +118,9 @@ def _add_authors(
         history = FindingHistory.from_ref(state.ref)
         try:
             if bucket:
-                history = load_history(bucket, StackId.from_ref(state.ref, session.clients.account_id)).record
+                history = load_history(
+                    bucket, StackId.from_ref(state.ref, session.clients.account_id)
+                ).content
         except PublishError as error:
             session.out.warn(f"the authors that the deployment recorded are unknown. {error}")
         return AuthorFinder(

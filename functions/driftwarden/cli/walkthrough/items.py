@@ -89,7 +89,7 @@ def iter_scanned_items(session: CommandSession, reports: Iterable[StackReport]) 
 
 def _load_history(session: CommandSession, stack: StackId) -> FindingHistory | None:
     try:
-        return load_supported_history(require_reports_bucket(session), stack).record
+        return load_supported_history(require_reports_bucket(session), stack).content
     except DeploymentNotFound:
         return None
     except (ConfigurationError, PublishError) as error:

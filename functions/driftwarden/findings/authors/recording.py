@@ -138,7 +138,7 @@ class _AuthorTracker:
         return add_end(replace(finding, revisions=replace(revisions, recent=(*revisions.recent, revision))))
 
     def _has_late_writer(self, finding: TrackedFinding, author: Author) -> bool:
-        """Return whether a late record has withdrawn a confirmation, or added to a digest's author."""
+        """Return whether a late CloudTrail record has withdrawn a confirmation, or added to an author."""
         earlier = finding.attribution.author
         if _has_lost_confirmed_role(earlier, author):
             return True
@@ -230,7 +230,7 @@ class _AuthorTracker:
         return replace(revision, author=author)
 
     def _describe_live_value(self, finding: TrackedFinding, revision: Revision) -> Revision:
-        """Return the revision of an open finding's value with what this scan knows. Rules can have changed."""
+        """Return an open finding's revision with what this scan knows. Rules can have changed."""
         revision = replace(revision, live_hash=finding.live_hash, author=finding.attribution.author)
         revision = replace(revision, rule=finding.assessment.rule, reason=finding.assessment.reason)
         if reported := self._reported.get(finding.key):

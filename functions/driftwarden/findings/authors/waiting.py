@@ -20,7 +20,7 @@ _HOURLY_INTERVAL: Final = timedelta(minutes=75)
 
 
 def can_wait_for_author(revision: Revision, before: FindingHistory, evidence: ScanEvidence) -> bool:
-    """Return whether a late record can change the author, and the next scan is soon enough to decide.
+    """Return whether CloudTrail can still change the author, and the next scan is soon enough to decide.
 
     The wait depends on the revision's age:
 
@@ -47,7 +47,7 @@ def can_wait_for_author(revision: Revision, before: FindingHistory, evidence: Sc
 
 
 def is_record_late(revision: Revision, now: str) -> bool:
-    """Return whether no record explains an edit at a lookup, and it is too early to call that unknown."""
+    """Return whether CloudTrail does not show an edit yet, and it is too early to call that unknown."""
     if revision.author is None:
         return False
     return revision.author.lacks_record and not has_elapsed(revision.seen_at, now, EVENT_HISTORY_LAG)

@@ -5,7 +5,7 @@ and the others join it without an alert. It ends with the last recovery, and pag
 stack in a row compare nothing. Each owner has a copy, which is tracked in the same way for its own stacks.
 
 Each history has the faults of its stack (see `faults.py`). A listed stack's scanner applies them to its
-`AccountRecord`, and a fleet's coordinator applies those of its stacks to the fleet's record.
+`AccountFacts`, and a fleet's coordinator applies those of its stacks to the fleet's facts.
 """
 
 from collections.abc import Mapping, Sequence
@@ -17,7 +17,7 @@ from driftwarden.core.faults import is_denial
 from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.formatting.timestamps import has_elapsed, shift_timestamp
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.model.facts import AffectedStack, FactRecord, Outage, Problem, StackFault
+from driftwarden.findings.model.facts import AffectedStack, Facts, Outage, Problem, StackFault
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.reports.storage.keys import build_stack_path, parse_stack_paths
@@ -25,7 +25,7 @@ from driftwarden.reports.storage.keys import build_stack_path, parse_stack_paths
 _DEFAULT_INTERVAL: Final = timedelta(days=1)
 _MAX_NAMES: Final = 20
 
-R = TypeVar("R", bound=FactRecord)
+F = TypeVar("F", bound=Facts)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,19 +65,19 @@ class _FaultGroup:
     stacks: list[StackHealth] = field(default_factory=list)
 
 
-def list_outage_stacks(record: FactRecord) -> set[StackId]:
-    """Return the stacks that the open outages of a record affect, or have affected."""
-    outages = (problem.outage for problem in record.problems if problem.outage)
+def list_outage_stacks(facts: Facts) -> set[StackId]:
+    """Return the stacks that the open outages in `facts` affect, or have affected."""
+    outages = (problem.outage for problem in facts.problems if problem.outage)
     return parse_stack_paths({path for outage in outages for path in outage.stacks})
 
 
 class OutageTracker:
-    """Applies the faults of some stacks to the record that they share with others.
+    """Applies the faults of some stacks to the facts that they share with others.
 
     Args:
         stacks: Those whose histories were read. All others stay as they are, until they expire.
         scope: A fleet's name, or a listed stack's role or region. It is part of each problem's key, which
-            names the incident, and so must differ between the records of one account.
+            names the incident, and so must differ between the `AccountFacts` of one account.
         now: Current time (ISO 8601).
         is_fleet: Summaries name no stack, so that the accounts with one fault share a heading and a hold.
     """
@@ -95,16 +95,16 @@ class OutageTracker:
                     key = f"{account}-{scope}-{hash_shown_value([name, owner])[:8]}"
                     self._groups.setdefault(key, _FaultGroup(name, owner, account)).stacks.append(health)
 
-    def track(self, record: R) -> R:
-        """Return the record with each stack in the outages of its faults, and out of the others."""
-        stored = {problem.key: problem for problem in record.problems}
+    def track(self, facts: F) -> F:
+        """Return the facts with each stack in the outages of its faults, and out of the others."""
+        stored = {problem.key: problem for problem in facts.problems}
         problems = {key: self._leave(problem) for key, problem in stored.items()}
         for key, group in self._groups.items():
             problem = self._open(key, group.owner, stored.get(key))
             problems[key] = self._join(problem, group)
         if problems == stored:
-            return record
-        return record.model_copy(update={"problems": list(problems.values())})
+            return facts
+        return facts.model_copy(update={"problems": list(problems.values())})
 
     def _open(self, key: str, owner: str, stored: Problem | None) -> Problem:
         """Return the stored problem if it is open, or else one without stacks for `_join` to complete."""

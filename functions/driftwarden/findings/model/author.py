@@ -60,7 +60,7 @@ class Writer:
     Attributes:
         key: Identifies the identity in all stacks and accounts (see `WriteEvent.identity`). Use nothing else
             to compare two writers.
-        person: The most specific name in the record. A caller can choose it.
+        person: The most specific name in the CloudTrail record. A caller can choose it.
         role: The caller's role as it is written for the stack (see `core/roles.py`), or "".
         is_tool: The role is not in a person's session, so it can be confirmed, and match a `by` rule.
         is_service: An AWS service made the write for a resource of its own, as EMR does for a cluster.
@@ -109,7 +109,7 @@ class Author:
     Attributes:
         role: The confirmed role, or the only one that can still be confirmed (see `core/roles.py`).
         identities: Everyone who wrote the property since the last scan, the likeliest author first.
-        has_gaps: Someone else may have written it, because records were not read or name no resource.
+        has_gaps: Someone else may have written it, because some writes were not read or name no resource.
         doubt: Why no author is confirmed.
         lookup_error: Set if event history could not be read. `doubt` then has the cause and the remedy.
         query: Set while a later lookup can change the result. Without it, the author is final.
@@ -153,7 +153,7 @@ class Author:
 
     @property
     def lacks_record(self) -> bool:
-        """Whether a later lookup may find the write, because no record shows one of the property."""
+        """Whether a later lookup may find the write, because CloudTrail shows none of the property yet."""
         has_record = any(writer.certainty != "resource only" for writer in self.writers)
         return self.state is AuthorState.PENDING and not has_record and self.lookup_error != "denied"
 
@@ -166,7 +166,7 @@ class Author:
         """Return why there is no `who`, or None if there is one.
 
         Args:
-            is_recent: The value was found so shortly before the lookup that its record can be late.
+            is_recent: The value was found so shortly before the lookup that CloudTrail can be late.
             is_initial: The stack's first scan showed the value. A final author no longer knows that.
         """
         if self.writers:

@@ -12,7 +12,7 @@ from pydantic import Field
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.versioned import VersionedModel
-from driftwarden.findings.model.sent import Incident, SentRecord
+from driftwarden.findings.model.sent import Incident, SentLog
 from driftwarden.reports.document import Notice
 from driftwarden.reports.stored_dataclasses import StoredResource
 
@@ -74,7 +74,7 @@ class Problem(LenientModel):
     """A fault of Driftwarden's own work that lasts until someone fixes it, such as a denied region.
 
     Attributes:
-        key: Identifies the problem within its record.
+        key: Identifies the problem within its `Facts`.
         kind: The `kind` of an alert about it.
         summary: What is wrong, in a few words. Problems with the same summary share a heading.
         message: The place, the cause and the remedy. It is redacted.
@@ -104,7 +104,7 @@ class Problem(LenientModel):
     is_in_outage: bool = False
 
 
-class FactRecord(VersionedModel):
+class Facts(VersionedModel):
     """The problems and notices of a stack, fleet, account or rule file, and what was sent about them.
 
     Attributes:
@@ -114,35 +114,35 @@ class FactRecord(VersionedModel):
 
     problems: list[Problem] = Field(default=[])
     pending_notices: list[Notice] = Field(default=[])
-    sent: SentRecord = SentRecord()
+    sent: SentLog = SentLog()
 
     def is_valid_for(self, empty: Self) -> bool:
-        """Return whether a stored record can be the one whose empty form is given."""
+        """Return whether a stored object can be the one whose empty form is given."""
         return True
 
     def add_notices(self, notices: Iterable[Notice]) -> Self:
-        """Return the record with more pending notices, without duplicates."""
+        """Return the facts with more pending notices, without duplicates."""
         pending = list(dict.fromkeys((*self.pending_notices, *notices)))
         return self.model_copy(update={"pending_notices": pending})
 
     def announce_upgrade(self, notice: Notice) -> Self:
-        """Return the record that replaces an outdated one. Only a stack's history keeps the notice."""
+        """Return the facts that replace an outdated object. Only a stack's history keeps the notice."""
         return self
 
     def add_incidents(self, added: Mapping[str, Incident]) -> Self:
-        """Return the record with more incidents, by name. One that it already has gains members."""
+        """Return the facts with more incidents, by name. One that exists already gains members."""
         incidents = self.sent.incidents | dict(added)
         for name in self.sent.incidents.keys() & added.keys():
             incidents[name] = self.sent.incidents[name].merge(added[name])
         return self.replace_incidents(incidents)
 
     def remove_incidents(self, names: Collection[str]) -> Self:
-        """Return the record without some incidents."""
+        """Return the facts without some incidents."""
         kept = {name: incident for name, incident in self.sent.incidents.items() if name not in names}
         return self.replace_incidents(kept)
 
     def replace_incidents(self, incidents: dict[str, Incident]) -> Self:
-        """Return the record with other incidents, by name."""
+        """Return the facts with other incidents, by name."""
         if incidents == self.sent.incidents:
             return self
         return self.model_copy(update={"sent": self.sent.model_copy(update={"incidents": incidents})})
@@ -150,7 +150,7 @@ class FactRecord(VersionedModel):
     def track_problems(
         self, found: Iterable[Problem], was_checked: Callable[[Problem], bool], now: str
     ) -> Self:
-        """Return the record with the result of a check.
+        """Return the facts with the result of a check.
 
         Args:
             found: The problems that the check found, as new ones.
@@ -170,7 +170,7 @@ class FactRecord(VersionedModel):
         return self.model_copy(update={"problems": problems})
 
 
-class AccountRecord(FactRecord):
+class AccountFacts(Facts):
     """What the listed stacks of one role share, or without a role those of one account and region.
 
     It has their outages as problems (see `health/outage.py`), and in `sent` their known tools below high.

@@ -178,7 +178,7 @@ class Revisions:
     """The confirmed changes of a finding (see `tracking/revisions.py`).
 
     Attributes:
-        id: Names the finding in `SentRecord`. It stays when the finding gets another key.
+        id: Names the finding in `SentLog`. It stays when the finding gets another key.
         number: Increases when the finding opens, changes its value, becomes more severe or ends.
         values: The last confirmed value, after the earlier ones that were more severe than all later ones.
         recent: The last revisions, oldest first.

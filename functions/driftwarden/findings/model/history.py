@@ -8,7 +8,7 @@ from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackRef
 from driftwarden.core.omitted_source import StoredStackModel
 from driftwarden.core.stacks import StackFieldsMixin
-from driftwarden.findings.model.facts import FactRecord, StackFault
+from driftwarden.findings.model.facts import Facts, StackFault
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding, has_valid_keys
 from driftwarden.findings.model.stored_finding import StoredTrackedFinding
 from driftwarden.reports.document import Notice, ScannerInfo
@@ -56,7 +56,7 @@ class RetainedResource(LenientModel):
     left_at: Timestamp | Literal[""] = ""
 
 
-class FindingHistory(FactRecord, StoredStackModel, StackFieldsMixin):
+class FindingHistory(Facts, StoredStackModel, StackFieldsMixin):
     """The open and recently closed findings of a stack.
 
     Attributes:

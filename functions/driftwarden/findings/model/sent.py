@@ -60,7 +60,7 @@ class IncidentMember(LenientModel):
 
     Attributes:
         stack: As `build_stack_path` formats it; "" for a problem of a fleet or an account.
-        id: Its key in `SentRecord.urgent`.
+        id: Its key in `SentLog.urgent`.
         value_id: Identifies the value that paged.
         is_brief: It was already undone or hidden when it paged, so it ends with the next run.
         is_pending: Its page has not been published yet, or the topic had no confirmed subscriber.
@@ -85,7 +85,7 @@ class Incident(LenientModel):
         return later.model_copy(update={"members": list(members.values())})
 
 
-class SentRecord(LenientModel):
+class SentLog(LenientModel):
     """The alerts about the facts of one stored object.
 
     The fields from `known_authors` on concern all stacks of a fleet, so its stacks leave them empty.
@@ -99,7 +99,7 @@ class SentRecord(LenientModel):
         known_authors: When each author last edited, by scope (see `notifications/known_authors.py`).
         recent_causes: When each cause was last sent, for a few minutes.
         notice_times: When the messages of the last hour with notices about no stack were sent.
-        claimed_at: When a sender began to deliver. Other senders then leave the record to it.
+        claimed_at: When a sender began to deliver. Other senders then leave the delivery to it.
     """
 
     alerts: dict[str, Annotated[SentAlert, StoredDataclass()]] = Field(default={})

@@ -1,6 +1,6 @@
 """Remembers the rules of a rule file, so that each added or removed rule is announced once.
 
-All scans that read the file share one `RuleRecord`, which names a rule by its id (`identify_rule`). Each
+All scans that read the file share one `RuleFileFacts`, which names a rule by its id (`identify_rule`). Each
 stack's history also lists the rules for that stack, by hash (`hash_rule`). An id starts with the hash.
 """
 
@@ -20,7 +20,7 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.reports.document import Notice
@@ -30,7 +30,7 @@ from driftwarden.secrets.by_form.credentials import mask_credentials
 _HASH_LENGTH: Final = 32
 
 
-class RuleRecord(FactRecord):
+class RuleFileFacts(Facts):
     """The last known rules of one rule file, and the changes that subscribers have not received.
 
     Attributes:
@@ -39,8 +39,8 @@ class RuleRecord(FactRecord):
         rules: Redacted descriptions by rule id (see `identify_rule`).
         ignore_rules: Ids of those that are ignore rules.
         override_levels: The result of `index_override_levels` for `rules`; None if it was not recorded.
-        inherited: Ids of the rules that the file had when the record was created, and that no scan announced.
-        seen: The `hash_rule` of each rule that the record has had.
+        inherited: Ids of the rules that the file had when a scan first read it, and that no scan announced.
+        seen: The `hash_rule` of each rule that a scan has seen in the file.
         paged_accounts: The entries of `trusted_accounts` whose first use has a notice.
         exclusions: The exclusions that a fleet has announced and not seen expire, with redacted reasons.
         invalid_etag: The ETag of the file while it is invalid.
@@ -64,8 +64,8 @@ class RuleRecord(FactRecord):
     ) -> tuple[list[str], dict[str, str]]:
         """Return the ids of the new `rules`, and the descriptions of the removed ones by id or hash.
 
-        The `history` of the scanned stack reveals what changed before the record was created. The last
-        matching severity override applies, so all of them are new if their order has changed.
+        The `history` of the scanned stack reveals what changed before the rules were first stored. The
+        last matching severity override applies, so all of them are new if their order has changed.
         """
         overrides = [key for key in self.rules if isinstance(rules.get(key), SeverityRule)]
         is_reordered = overrides != sorted(overrides, key=lambda key: rules[key].number)
@@ -73,14 +73,14 @@ class RuleRecord(FactRecord):
         added = []
         for key, rule in rules.items():
             has_moved = is_reordered and key in overrides
-            # The record started with this rule, but the stack's last scan lacked it, so it is unannounced.
+            # The stored rules began with this one, but the stack's last scan lacked it, so it is unannounced.
             was_missed = history is not None and key in self.inherited and _is_new_to_stack(rule, history)
             if key not in self.rules or has_moved or was_missed:
                 added.append(key)
 
         removed = {key: text for key, text in self.rules.items() if key not in rules}
         if history and history.rules:
-            # A rule that only the stack remembers was removed before the record was created.
+            # A rule that only the stack remembers was removed before the rules were first stored.
             known = set(self.add_seen(rules))
             removed |= {
                 rule_hash: text for rule_hash, text in history.rules.items() if rule_hash not in known
@@ -101,12 +101,12 @@ class RuleRecord(FactRecord):
         return levels.get(key[:_HASH_LENGTH], SeverityLevel.LOW)
 
     def add_trust_notices(self, notices: Mapping[str, Notice]) -> Self:
-        """Return the record with the notices, by account, of the trusted accounts that had none."""
+        """Return the facts with the notices, by account, of the trusted accounts that had none."""
         new = {account: notice for account, notice in notices.items() if account not in self.paged_accounts}
         if not new:
             return self
-        record = self.model_copy(update={"paged_accounts": [*self.paged_accounts, *new]})
-        return record.add_notices(new.values())
+        facts = self.model_copy(update={"paged_accounts": [*self.paged_accounts, *new]})
+        return facts.add_notices(new.values())
 
     def add_seen(self, keys: Iterable[str]) -> list[str]:
         """Return `seen` with the hashes of these rule ids."""

@@ -10,7 +10,7 @@ from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model.finding import has_valid_keys
-from driftwarden.findings.model.sent import SentRecord
+from driftwarden.findings.model.sent import SentLog
 from driftwarden.findings.model.stored_finding import StoredTrackedFinding
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.conditional import delete_if_unchanged, put_if_unchanged
@@ -35,7 +35,7 @@ class UnsavedUpdates(LenientModel):
 
     notices: tuple[Notice, ...] = ()
     findings: tuple[StoredTrackedFinding, ...] = ()
-    sent: SentRecord = SentRecord()
+    sent: SentLog = SentLog()
 
 
 NOTHING_UNSAVED: Final = UnsavedUpdates()

@@ -1,4 +1,4 @@
-"""Stores finding histories and other fact records in the reports bucket, with conditional writes."""
+"""Stores finding histories and other facts in the reports bucket, with conditional writes."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Final, Generic, TypeVar
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.model.facts import AccountRecord, FactRecord
+from driftwarden.findings.model.facts import AccountFacts, Facts
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
@@ -17,72 +17,72 @@ from driftwarden.reports.storage.keys import build_account_key, build_corrupt_pr
 from driftwarden.reports.storage.s3 import ReportBucket
 
 _MAX_ATTEMPTS: Final = 50
-"""A conflict means that another writer has succeeded, and many listed scanners can share one record."""
+"""A conflict means that another writer has succeeded, and many listed scanners can share one object."""
 _MAX_UNREAD_ATTEMPTS: Final = 5
 """An object that conflicts but cannot be found is probably denied."""
 
-R = TypeVar("R", bound=FactRecord)
+F = TypeVar("F", bound=Facts)
 
 
 @dataclass(frozen=True, slots=True)
-class StoredRecord(Generic[R]):
-    """A fact record and its S3 object.
+class StoredFacts(Generic[F]):
+    """The facts of one stack, fleet, account or rule file, and their S3 object.
 
     Attributes:
         empty: Stands in for a missing or invalid object.
         corrupt_prefix: Where an invalid object is copied before it is replaced.
         etag: None if no object exists yet.
         error: Why the stored object cannot be used.
-        is_saved: False if S3 failed, so that `record` exists only in memory.
+        is_saved: False if S3 failed, so that `content` exists only in memory.
     """
 
     bucket: ReportBucket
     key: str
-    empty: R
+    empty: F
     corrupt_prefix: str
-    record: R
+    content: F
     etag: str | None = None
     error: InvalidObjectError | None = None
     is_saved: bool = True
 
-    def load(self) -> StoredRecord[R]:
+    def load(self) -> StoredFacts[F]:
         """Read the object. Raises `PublishError` if s3:GetObject fails."""
         body, etag = self.bucket.get(self.key) or (None, None)
-        loaded = replace(self, record=self.empty, etag=etag, error=None, is_saved=True)
+        loaded = replace(self, content=self.empty, etag=etag, error=None, is_saved=True)
         if body is None:
             return loaded
         try:
-            record = self.empty.parse(body)
+            facts = self.empty.parse(body)
         except InvalidObjectError as error:
             return replace(loaded, error=error)
-        if not record.is_valid_for(self.empty):
+        if not facts.is_valid_for(self.empty):
             return replace(loaded, error=InvalidObjectError(body))
-        return replace(loaded, record=record)
+        return replace(loaded, content=facts)
 
-    def update(self, change: Callable[[R], R]) -> StoredRecord[R]:
-        """Save a changed record. A corrupt or outdated object is copied first, and becomes a notice.
+    def update(self, change: Callable[[F], F]) -> StoredFacts[F]:
+        """Save changed facts. A corrupt or outdated object is copied first, and becomes a notice.
 
         Args:
-            change: Returns the new record. After a write conflict, it is called again on the reloaded one.
+            change: Returns the new facts. After a write conflict, it is called again on the reloaded ones.
 
         Raises:
             PublishError: An S3 request failed, every attempt conflicted, or the object has a newer version.
         """
         stored = self
         for attempt in range(1, _MAX_ATTEMPTS + 1):
-            record = stored.record
+            facts = stored.content
             if stored.error:
                 notice = preserve_invalid(self.bucket, self.key, stored.error, self.corrupt_prefix)
                 if stored.error.condition == "outdated":
-                    record = record.announce_upgrade(notice)
+                    facts = facts.announce_upgrade(notice)
                 else:
                     notice = notice.append("What is still open is alerted again as new.")
-                    record = record.add_notices([notice])
-            record = change(record)
-            if record == stored.record and not stored.error:
+                    facts = facts.add_notices([notice])
+            facts = change(facts)
+            if facts == stored.content and not stored.error:
                 return stored
-            if etag := put_if_unchanged(self.bucket, self.key, record.to_json_bytes(), stored.etag):
-                return replace(stored, record=record, etag=etag, error=None)
+            if etag := put_if_unchanged(self.bucket, self.key, facts.to_json_bytes(), stored.etag):
+                return replace(stored, content=facts, etag=etag, error=None)
             stored = self.load()
             if stored.etag is None and attempt >= _MAX_UNREAD_ATTEMPTS:
                 break
@@ -91,38 +91,38 @@ class StoredRecord(Generic[R]):
             "Check that the role has s3:GetObject on it."
         )
 
-    def store_facts(self, change: Callable[[R], R]) -> tuple[StoredRecord[R], PublishError | None]:
-        """Load and update the record. If S3 fails, return it unsaved with the error, to be sent directly."""
+    def store_facts(self, change: Callable[[F], F]) -> tuple[StoredFacts[F], PublishError | None]:
+        """Load and update the facts. If S3 fails, return them unsaved with the error, to be sent directly."""
         stored = self
         try:
             stored = self.load()
             return stored.update(change), None
         except PublishError as error:
-            return replace(stored, record=change(stored.record), is_saved=False), error
+            return replace(stored, content=change(stored.content), is_saved=False), error
 
 
-def locate_record(bucket: ReportBucket, key: str, empty: R, corrupt_prefix: str) -> StoredRecord[R]:
-    """Return an empty record at a key, without a request."""
-    return StoredRecord(bucket, key, empty, corrupt_prefix, empty)
+def locate_facts(bucket: ReportBucket, key: str, empty: F, corrupt_prefix: str) -> StoredFacts[F]:
+    """Return empty facts at a key, without a request."""
+    return StoredFacts(bucket, key, empty, corrupt_prefix, empty)
 
 
-def locate_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:
+def locate_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHistory]:
     """Return a stack's empty finding history, without a request."""
     empty = FindingHistory(
         stack=stack.name, region=stack.region, source=stack.source, account=stack.account, findings=[]
     )
-    return locate_record(bucket, build_history_key(stack), empty, build_corrupt_prefix(stack))
+    return locate_facts(bucket, build_history_key(stack), empty, build_corrupt_prefix(stack))
 
 
-def locate_account_record(
+def locate_account_facts(
     bucket: ReportBucket, stack: StackId, role_arn: str | None
-) -> StoredRecord[AccountRecord]:
-    """Return the empty record that a listed stack shares with others, without a request."""
+) -> StoredFacts[AccountFacts]:
+    """Return the empty facts that a listed stack shares with others, without a request."""
     key = build_account_key(stack, role_arn)
-    return locate_record(bucket, key, AccountRecord(), build_corrupt_prefix(stack))
+    return locate_facts(bucket, key, AccountFacts(), build_corrupt_prefix(stack))
 
 
-def load_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:
+def load_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHistory]:
     """Load a stack's finding history. If it is missing or invalid, all findings count as new.
 
     Raises:
@@ -131,7 +131,7 @@ def load_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHi
     return locate_history(bucket, stack).load()
 
 
-def load_supported_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:
+def load_supported_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHistory]:
     """Load a history to show it to a person, to whom an outdated one must not look empty.
 
     Raises:

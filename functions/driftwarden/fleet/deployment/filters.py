@@ -46,7 +46,7 @@ class StackFilter:
             if is_finding_id(query.name):
                 known_ids = set(paths)
                 for stack in self._list_candidate_stacks(query):
-                    known_ids.update(load_supported_history(bucket, stack).record.findings_by_id)
+                    known_ids.update(load_supported_history(bucket, stack).content.findings_by_id)
                 complete_id(query.name, known_ids)
                 continue
             if query.name == UNMANAGED_STACK or self._list_named_stacks(query):

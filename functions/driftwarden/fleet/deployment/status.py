@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.formatting.timestamps import format_time, parse_timestamp
 from driftwarden.core.rules.exclusions import Exclusion, find_exclusion
-from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.fleet.report.collect import StoredResults, load_summaries
 from driftwarden.fleet.report.document import (
@@ -23,7 +23,7 @@ from driftwarden.fleet.report.document import (
     UnwatchedItem,
 )
 from driftwarden.fleet.report.rows import mark_excluded
-from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key
+from driftwarden.reports.storage.keys import RULE_FILE_FACTS, build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
 
 
@@ -116,15 +116,15 @@ def find_unused_rules(reports: ReportBucket, status: EstateStatus) -> Iterator[s
         return
     used = {key for row in rows for key in row.used_rules}
     oldest = min(row.scanned_at for row in rows)
-    keys = (entry["Key"] for entry in reports.list_objects(RULE_RECORDS))
-    records = map_concurrently(lambda key: reports.load(key, RuleRecord), keys)
-    for record in filter(None, records):
+    keys = (entry["Key"] for entry in reports.list_objects(RULE_FILE_FACTS))
+    rule_files = map_concurrently(lambda key: reports.load(key, RuleFileFacts), keys)
+    for facts in filter(None, rule_files):
         # If a stack was last scanned before the file changed, a new rule may still match there.
-        if record.changed_at > oldest:
+        if facts.changed_at > oldest:
             continue
-        for key, text in record.rules.items():
-            if key in record.ignore_rules and key not in used:
-                yield f"a rule in {record.uri} matches nothing in any watched stack: {text}"
+        for key, text in facts.rules.items():
+            if key in facts.ignore_rules and key not in used:
+                yield f"a rule in {facts.uri} matches nothing in any watched stack: {text}"
 
 
 def _find_stopped_fleets(

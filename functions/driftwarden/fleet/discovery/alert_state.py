@@ -6,14 +6,14 @@ from typing import Literal, Self
 
 from pydantic import Field
 
-from driftwarden.findings.model.facts import FactRecord
-from driftwarden.findings.storage.store import StoredRecord, locate_record
+from driftwarden.findings.model.facts import Facts
+from driftwarden.findings.storage.store import StoredFacts, locate_facts
 from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.reports.storage.keys import build_fleet_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 
 
-class AlertState(FactRecord):
+class AlertState(Facts):
     """The object `fleets/{name}/alerts.json`. Stacks are given as `build_stack_path` formats them.
 
     Attributes:
@@ -52,8 +52,8 @@ class AlertState(FactRecord):
         )
 
 
-def locate_alert_state(bucket: ReportBucket, fleet: str) -> StoredRecord[AlertState]:
+def locate_alert_state(bucket: ReportBucket, fleet: str) -> StoredFacts[AlertState]:
     """Return a fleet's empty state, without a request."""
-    return locate_record(
+    return locate_facts(
         bucket, build_fleet_key(fleet, "alerts.json"), AlertState(), build_fleet_key(fleet, "replaced/")
     )

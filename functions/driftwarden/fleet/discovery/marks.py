@@ -53,7 +53,7 @@ def read_marks(
     After a problem, both summaries start again: all services are marked, and nothing is covered. The first
     run also marks all services. Any other run extends the previous summaries.
 
-    `observe` gets every record, including those that change no configuration, such as `RunInstances`.
+    `observe` gets every CloudTrail record, even one that changes no configuration, such as `RunInstances`.
     """
     now = datetime.now(UTC)
     until = format_timestamp(now)
@@ -97,7 +97,7 @@ def read_marks(
 
 
 class _WriteCollector:
-    """Summarizes the records that one run reads.
+    """Summarizes the CloudTrail records that one run reads.
 
     Attributes:
         written_services: The services with a write that the previous run did not see.

@@ -128,7 +128,7 @@ class StoredResults:
 
     def load_history(self, stack: StackId) -> FindingHistory:
         """Load the history of a stack in `modified`, and apply the latest report if the history lacks it."""
-        history = load_supported_history(self._reports, stack).record
+        history = load_supported_history(self._reports, stack).content
         if not self._reads_reports:
             return history
         is_recent = self.modified[stack] - self._get_history_entry(stack)["LastModified"] <= _PUBLISH_TIME

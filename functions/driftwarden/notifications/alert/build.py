@@ -12,8 +12,8 @@ from typing import Any, Final
 
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
-from driftwarden.findings.model.facts import FactRecord
-from driftwarden.findings.notices.rules import RuleRecord
+from driftwarden.findings.model.facts import Facts
+from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.notifications.alert.classification import (
     get_change,
     get_exit_status,
@@ -55,20 +55,20 @@ _NAMES_PER_ENTRY: Final = 12
 _MAX_OTHER_ACCOUNTS: Final = 10
 
 
-def build_alert_document(
-    message: Message, sender_record: FactRecord, context: SenderContext
-) -> AlertDocument:
+def build_alert_document(message: Message, sender_facts: Facts, context: SenderContext) -> AlertDocument:
     """Describe a message, with the longest lists that fit in an SNS message.
 
     Args:
         message: The updates to send.
-        sender_record: The record of the fleet, listed stack, account or rule file that sends them.
+        sender_facts: Those of the fleet, listed stack, account or rule file that sends them.
         context: The sender's names and loaders.
     """
     rule_file = ""
     limits: Sequence[int] = _LIST_LIMITS
-    if isinstance(sender_record, RuleRecord) and any(update.change == "notice" for update in message.updates):
-        rule_file = sender_record.uri
+    if isinstance(sender_facts, RuleFileFacts) and any(
+        update.change == "notice" for update in message.updates
+    ):
+        rule_file = sender_facts.uri
         limits = _RULE_FILE_LIMITS
     outline = Outline(message, AlertLoader(context), rule_file)
     entries = EntryBuilder(outline)

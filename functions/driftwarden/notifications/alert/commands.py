@@ -90,7 +90,7 @@ def _list_leading_steps(outline: Outline, document: AlertDocument, deployment: s
     report = outline.loader.load_report(stack, finding)
     is_critical = SeverityLevel.CRITICAL in (document.severity, finding.level)
     # What a first scan finds is often the work of the stack's own tools, so nobody is invited to undo it.
-    is_inventory = "inventory" in (outline.grouping, update.alert_record.grouping)
+    is_inventory = "inventory" in (outline.grouping, update.sent_alert.grouping)
     if report is None or is_inventory or finding.state is FindingState.UNKNOWN:
         steps = _list_review_steps(stack, finding_id, deployment)
     else:

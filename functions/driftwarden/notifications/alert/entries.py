@@ -123,7 +123,7 @@ class EntryBuilder:
         if finding is None:
             return False
         if update.change == "transient":
-            return not update.alert_record.is_open and not finding.revisions.is_end_unchecked
+            return not update.sent_alert.is_open and not finding.revisions.is_end_unchecked
         return update in self._outline.replaced_ends.values()
 
     def _add_other_open_findings(self, lists: EntryLists, scan: StackScan, limit: int) -> None:

@@ -95,7 +95,7 @@ class AlertLoader:
 
     def _index_history(self, stack: StackId) -> _IndexedHistory | None:
         try:
-            history = self._context.load_history(stack).record
+            history = self._context.load_history(stack).content
         except PublishError as error:
             log.warning("%s", error)
             return None

@@ -10,7 +10,7 @@ from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.model.facts import FactRecord
+from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID
 from driftwarden.findings.model.history import FindingHistory, LastScan
 from driftwarden.findings.model.parts import ValueDetails
@@ -67,12 +67,12 @@ class ProblemGroup:
         return f"{text} {problem.message}".rstrip()
 
 
-def iter_open_problems(record: FactRecord, stack: StackId | None) -> Iterator[OpenProblem]:
-    """Yield the open problems of a stack's history, or of a fleet's record if `stack` is None.
+def iter_open_problems(facts: Facts, stack: StackId | None) -> Iterator[OpenProblem]:
+    """Yield the open problems of a stack's history, or of a fleet if `stack` is None.
 
     An outage is yielded with each stack that has its fault, and not with their fleet.
     """
-    for problem in record.problems:
+    for problem in facts.problems:
         if not problem.ended_at and problem.kind != "account":
             yield OpenProblem(
                 kind=problem.kind,
@@ -84,8 +84,8 @@ def iter_open_problems(record: FactRecord, stack: StackId | None) -> Iterator[Op
                 since=problem.since,
                 stack=stack,
             )
-    if isinstance(record, FindingHistory):
-        yield from _iter_scan_problems(record, stack)
+    if isinstance(facts, FindingHistory):
+        yield from _iter_scan_problems(facts, stack)
 
 
 def group_problems(problems: Iterable[OpenProblem]) -> list[ProblemGroup]:

@@ -40,7 +40,7 @@ class BatchPart(NamedTuple):
         return f"{self.batch_id} {self.owner}".removesuffix(" ")
 
 
-class RecipientRecord(LenientModel):
+class RecipientLog(LenientModel):
     """The deliveries to one topic, or to chat.
 
     Attributes:
@@ -67,20 +67,20 @@ class DigestState(VersionedModel):
     """
 
     schema_version: Literal[2] = 2
-    recipients: dict[str, RecipientRecord] = Field(default={})
+    recipients: dict[str, RecipientLog] = Field(default={})
     next_weekly_on: _Day | None = None
     weekly_due: list[str] = Field(default=[])
     finished_at: Timestamp | Literal[""] = ""
     problems: list[str] = Field(default=[])
 
-    def get_recipient(self, name: str) -> RecipientRecord:
-        """Return a recipient's record, which is empty before its first digest."""
-        return self.recipients.get(name, RecipientRecord())
+    def get_recipient(self, name: str) -> RecipientLog:
+        """Return a recipient's log, which is empty before its first digest."""
+        return self.recipients.get(name, RecipientLog())
 
     def update_recipient(self, name: str, **fields: object) -> "DigestState":
-        """Return the state with other values in a recipient's record."""
-        record = self.get_recipient(name).model_copy(update=fields)
-        return self.model_copy(update={"recipients": self.recipients | {name: record}})
+        """Return the state with other values in a recipient's log."""
+        log = self.get_recipient(name).model_copy(update=fields)
+        return self.model_copy(update={"recipients": self.recipients | {name: log}})
 
 
 class DigestStateStore:
@@ -135,16 +135,16 @@ class DigestStateStore:
     def record_delivery(
         self, recipient: str, batches: Collection[str], critical_values: Collection[str]
     ) -> None:
-        """Record what a recipient has received (see `RecipientRecord`), and any weekly list that was due."""
+        """Record what a recipient has received (see `RecipientLog`), and any weekly list that was due."""
 
-        def record(state: DigestState) -> DigestState:
+        def change(state: DigestState) -> DigestState:
             due = [name for name in state.weekly_due if name != recipient]
             state = state.update_recipient(
                 recipient, batches=sorted(batches), critical_values=sorted(critical_values)
             )
             return state.model_copy(update={"weekly_due": due})
 
-        self._update(record)
+        self._update(change)
 
     def record_end(self, now: str, problems: list[str]) -> None:
         """Record the invocation's result for `doctor`."""

@@ -15,7 +15,7 @@ from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import summarize_error
 from driftwarden.core.formatting.names import join_names
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.updates import FindingUpdate, iter_pending_updates
 from driftwarden.reports.display import format_location
@@ -70,7 +70,7 @@ class DeliveryResult:
 
 
 def send_updates(
-    sink: Sink, history: StoredRecord[FindingHistory], report: StoredReport
+    sink: Sink, history: StoredFacts[FindingHistory], report: StoredReport
 ) -> DeliveryResult | None:
     """Send a sink its pending updates, stopping at the first failed request.
 

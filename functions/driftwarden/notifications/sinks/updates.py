@@ -16,7 +16,7 @@ from typing import Final, Literal, TypeAlias
 from driftwarden.core.findings import Finding
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import StoredRecord
+from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.findings.tracking.destroyed import close_if_destroyed
 from driftwarden.reports.document import ScanReport
 
@@ -38,14 +38,14 @@ class FindingUpdate:
 
 
 def iter_pending_updates(
-    stored: StoredRecord[FindingHistory], document: ScanReport, sink_name: str, refresh_period: str
+    stored: StoredFacts[FindingHistory], document: ScanReport, sink_name: str, refresh_period: str
 ) -> Iterator[FindingUpdate]:
     """Yield a sink's pending updates: open findings by severity, then closed ones.
 
     A finding that a running deployment may explain is skipped. A new `refresh_period` makes every open
     finding pending again, for sinks that expire findings.
     """
-    history = close_if_destroyed(stored.record)
+    history = close_if_destroyed(stored.content)
     delivered = history.sent.sinks.get(sink_name, {})
     reported = {document.get_key(finding): finding for finding in document.findings}
 

@@ -25,7 +25,7 @@ HISTORY_PAGE_KEY: Final = f"{PAGES}history.html"
 EVENT_CACHE_KEY: Final = f"{PAGES}history-cache.json"
 REPORTS: Final = "reports/"
 RESOURCE_INDEXES: Final = "names/"
-RULE_RECORDS: Final = "rules/"
+RULE_FILE_FACTS: Final = "rules/"
 RUNS: Final = "runs/"
 SCAN_LOG: Final = f"{EVENTS}scan/"
 SNAPSHOTS: Final = "snapshots/"
@@ -138,17 +138,17 @@ def build_lease_key(stack: StackId) -> str:
 
 
 def build_account_key(stack: StackId, role_arn: str | None) -> str:
-    """Return the key of the record that a listed stack shares with those of its role, or else its region."""
+    """Return the key of the facts that a listed stack shares with those of its role, or else its region."""
     scope = stack.region
     if role_arn:
         scope = role_arn.split(":", 5)[-1]
     return f"{ACCOUNTS}{stack.account}/{encode_segment(scope)}.json"
 
 
-def build_rule_record_key(uri: str) -> str:
-    """Return `rules/{bucket}/{key}.json`, the key of the record of the rule file at an S3 URI."""
+def build_rule_facts_key(uri: str) -> str:
+    """Return `rules/{bucket}/{key}.json`, the key of the facts of the rule file at an S3 URI."""
     bucket, _, key = uri.removeprefix("s3://").partition("/")
-    return f"{RULE_RECORDS}{bucket}/{encode_segment(key)}.json"
+    return f"{RULE_FILE_FACTS}{bucket}/{encode_segment(key)}.json"
 
 
 def build_stack_path(stack: StackId) -> str:

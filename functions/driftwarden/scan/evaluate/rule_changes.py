@@ -1,8 +1,8 @@
 """Records each change of a rule file as a notice, once, however many stacks use the file.
 
-The scan or discovery that first sees a change adds it to the file's `RuleRecord` with a conditional write.
+The scan or discovery that first sees a change adds it to the file's `RuleFileFacts` with a conditional write.
 
-The record is the stored copy of what was last seen. Its `changed_at` is empty until the file is first
+`RuleFileFacts` is the stored copy of what was last seen. Its `changed_at` is empty until the file is first
 recorded, and the rules of that time are `inherited`. `invalid_etag` identifies a version of the file that
 could not be parsed, so that each such version gets one notice.
 """
@@ -23,15 +23,15 @@ from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, TrustedAcc
 from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.notices.rules import (
-    RuleRecord,
+    RuleFileFacts,
     build_change_notice,
     describe_rule,
     identify_rule,
     index_override_levels,
 )
-from driftwarden.findings.storage.store import StoredRecord, locate_record
+from driftwarden.findings.storage.store import StoredFacts, locate_facts
 from driftwarden.reports.document import Notice
-from driftwarden.reports.storage.keys import build_rule_record_key
+from driftwarden.reports.storage.keys import build_rule_facts_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.evaluate.rule_checks import rate_rule
 from driftwarden.secrets.by_value.redact import Redactor
@@ -53,10 +53,10 @@ ExclusionRater = Callable[[Exclusion], ExclusionExtent]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleChangeRecorder:
-    """Keeps the record of the rule file in `control`.
+    """Keeps the facts of the rule file in `control`.
 
     Attributes:
-        corrupt_prefix: Where a corrupt record is copied to.
+        corrupt_prefix: Where a corrupt object is copied to.
         history: That of the scanned stack before the scan, if the file has its rules.
         rate_exclusion: Returns the severity of a new exclusion and what it covers. Scanners have none, and
             leave exclusions to the fleets.
@@ -70,67 +70,67 @@ class RuleChangeRecorder:
     redactor: Redactor
     now: datetime
 
-    def record(self, file: RuleFile) -> StoredRecord[RuleRecord]:
-        """Return the saved record, with a notice for each change of the `file` that the caller uses.
+    def record_changes(self, file: RuleFile) -> StoredFacts[RuleFileFacts]:
+        """Return the saved facts, with a notice for each change of the `file` that the caller uses.
 
         Raises:
             PublishError: An S3 request failed. The next scan of any stack then tries again.
             StateError: The file could not be read again.
         """
 
-        def update(record: RuleRecord) -> RuleRecord:
-            if record.changed_at and self._is_current(record, file):
-                return record
-            # The caller's file can be older than the record, so read it again before recording a change.
-            record, notices = self._record_file(record, self.control.load_rule_file())
-            return record.add_notices(notices)
+        def update(facts: RuleFileFacts) -> RuleFileFacts:
+            if facts.changed_at and self._is_current(facts, file):
+                return facts
+            # The caller's file can be older than the facts, so read it again before recording a change.
+            facts, notices = self._record_file(facts, self.control.load_rule_file())
+            return facts.add_notices(notices)
 
         uri = self.control.ignore_rules_uri
-        empty = RuleRecord(uri=uri, changed_at="", rules={})
-        stored = locate_record(self.bucket, build_rule_record_key(uri), empty, self.corrupt_prefix).load()
+        empty = RuleFileFacts(uri=uri, changed_at="", rules={})
+        stored = locate_facts(self.bucket, build_rule_facts_key(uri), empty, self.corrupt_prefix).load()
         return stored.update(update)
 
-    def _is_current(self, record: RuleRecord, file: RuleFile) -> bool:
-        if record.invalid_etag != file.invalid_etag:
+    def _is_current(self, facts: RuleFileFacts, file: RuleFile) -> bool:
+        if facts.invalid_etag != file.invalid_etag:
             return False
         if file.is_lost:
             return True  # There are no rules to compare.
-        added, removed = record.find_changes(_index_rules(file.rules), self.history)
-        if record.override_levels is None:
+        added, removed = facts.find_changes(_index_rules(file.rules), self.history)
+        if facts.override_levels is None:
             return False
-        if added or removed or record.alert_settings != file.alerts:
+        if added or removed or facts.alert_settings != file.alerts:
             return False
-        return self.rate_exclusion is None or record.exclusions == self._redact_exclusions(file)
+        return self.rate_exclusion is None or facts.exclusions == self._redact_exclusions(file)
 
-    def _record_file(self, record: RuleRecord, file: RuleFile) -> tuple[RuleRecord, list[Notice]]:
-        """Return the record of this file, and a notice for each change."""
+    def _record_file(self, facts: RuleFileFacts, file: RuleFile) -> tuple[RuleFileFacts, list[Notice]]:
+        """Return the facts of this file, and a notice for each change."""
         notices = []
-        if file.invalid_etag not in ("", record.invalid_etag):
+        if file.invalid_etag not in ("", facts.invalid_etag):
             message = self._redact(" ".join(file.problem))
             notices.append(Notice(kind="corruptObject", message=message, is_rule_file=True))
-        if record.changed_at and file.is_lost:
-            return record.model_copy(update={"invalid_etag": file.invalid_etag}), notices
+        if facts.changed_at and file.is_lost:
+            return facts.model_copy(update={"invalid_etag": file.invalid_etag}), notices
 
-        record, changes = self._record_rules(record, _index_rules(file.rules))
-        notices += (*changes, *_iter_setting_notices(record.alert_settings, file))
+        facts, changes = self._record_rules(facts, _index_rules(file.rules))
+        notices += (*changes, *_iter_setting_notices(facts.alert_settings, file))
 
-        exclusions = record.exclusions
+        exclusions = facts.exclusions
         if self.rate_exclusion:
             exclusions = self._redact_exclusions(file)
-            notices += _iter_exclusion_notices(record.exclusions, exclusions, self.rate_exclusion, self.now)
+            notices += _iter_exclusion_notices(facts.exclusions, exclusions, self.rate_exclusion, self.now)
         update = {"invalid_etag": file.invalid_etag, "alert_settings": file.alerts, "exclusions": exclusions}
-        return record.model_copy(update=update), notices
+        return facts.model_copy(update=update), notices
 
     def _record_rules(
-        self, record: RuleRecord, rules: Mapping[str, FileRule]
-    ) -> tuple[RuleRecord, list[Notice]]:
-        """Return the record with these rules, and a notice for each change."""
+        self, facts: RuleFileFacts, rules: Mapping[str, FileRule]
+    ) -> tuple[RuleFileFacts, list[Notice]]:
+        """Return the facts with these rules, and a notice for each change."""
         texts = {key: self._describe(rule) for key, rule in rules.items()}
         now = format_timestamp(self.now)
-        if not record.changed_at:
-            record = record.model_copy(update={"changed_at": now, "rules": texts, "inherited": [*texts]})
+        if not facts.changed_at:
+            facts = facts.model_copy(update={"changed_at": now, "rules": texts, "inherited": [*texts]})
 
-        added, removed = record.find_changes(rules, self.history)
+        added, removed = facts.find_changes(rules, self.history)
         notices = []
         for key in added:
             rule = rules[key]
@@ -138,23 +138,23 @@ class RuleChangeRecorder:
             change = f"New rule in line {rule.line}"
             notices.append(build_change_notice(change, texts[key], level, rule.added_by))
         for key, text in removed.items():
-            notices.append(build_change_notice("Removed rule", text, record.rate_removal(key, self.history)))
+            notices.append(build_change_notice("Removed rule", text, facts.rate_removal(key, self.history)))
 
-        changed_at = record.changed_at
+        changed_at = facts.changed_at
         if notices:
             changed_at = now
         trusted = {rule.account for rule in rules.values() if isinstance(rule, TrustedAccount)}
         update = {
-            "paged_accounts": [account for account in record.paged_accounts if account in trusted],
+            "paged_accounts": [account for account in facts.paged_accounts if account in trusted],
             "changed_at": changed_at,
             # Each scan knows other secrets, so a description stays as it was first redacted.
-            "rules": {key: record.rules.get(key, text) for key, text in texts.items()},
+            "rules": {key: facts.rules.get(key, text) for key, text in texts.items()},
             "ignore_rules": [key for key, rule in rules.items() if isinstance(rule, IgnoreRule)],
             "override_levels": index_override_levels(rules.values()),
-            "inherited": [key for key in record.inherited if key in rules and key not in added],
-            "seen": record.add_seen([*rules, *removed]),
+            "inherited": [key for key in facts.inherited if key in rules and key not in added],
+            "seen": facts.add_seen([*rules, *removed]),
         }
-        return record.model_copy(update=update), notices
+        return facts.model_copy(update=update), notices
 
     def _describe(self, rule: FileRule) -> str:
         text = describe_rule(rule)

@@ -89,7 +89,7 @@ class SnapshotReader:
                 f"the record of earlier findings of stack {name} {stored.error}. "
                 "Its open findings are not checked."
             )
-        history = stored.record
+        history = stored.content
         known = history.list_live_findings()
         scanner, results = complete_abridged_reads(scanner, results, known)
 

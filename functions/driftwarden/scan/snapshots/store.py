@@ -238,7 +238,7 @@ class SnapshotStore:
     def _load_history(self, stack: StackId) -> FindingHistory | None:
         """Return None if S3 fails. The scanner reads the history again, and reports a failure."""
         try:
-            return load_history(self.bucket, stack).record
+            return load_history(self.bucket, stack).content
         except PublishError as error:
             log.warning("Open findings were not checked: %s", error)
             return None

@@ -14,7 +14,7 @@ from driftwarden.core.model import Outcome, SourceKind, StackId
 from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.findings.health.faults import track_faults
 from driftwarden.findings.health.outage import OutageTracker, StackHealth
-from driftwarden.findings.model.facts import AccountRecord, StackFault
+from driftwarden.findings.model.facts import AccountFacts, StackFault
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.document import ScanFailure, ScanReport
 
@@ -36,7 +36,7 @@ def failed(fault: str) -> Scan:
     return {"error": ScanFailure.model_validate({"class": "StateError", "message": "No.", "fault": fault})}
 
 
-def apply(record: AccountRecord, scans: list[Scan]) -> AccountRecord:
+def apply(facts: AccountFacts, scans: list[Scan]) -> AccountFacts:
     histories: dict[str, FindingHistory] = {}
     for hour, scan in enumerate(scans):
         fields: Scan = {"account": "111122223333", "region": "us-east-1", "stack": "Shop", "resources": []}
@@ -49,9 +49,9 @@ def apply(record: AccountRecord, scans: list[Scan]) -> AccountRecord:
         history = track_faults(histories.get(document.stack, empty), document)
         histories[document.stack] = FindingHistory.parse(history.to_json_bytes())
         health = StackHealth(stack=history.stack_id, faults=history.faults, interval=timedelta(minutes=75))
-        record = OutageTracker([health], scope="a", now=document.finished_at, is_fleet=False).track(record)
-        record = AccountRecord.parse(record.to_json_bytes())
-    return record
+        facts = OutageTracker([health], scope="a", now=document.finished_at, is_fleet=False).track(facts)
+        facts = AccountFacts.parse(facts.to_json_bytes())
+    return facts
 
 
 ONE = unread(DENIED, "A")
@@ -80,12 +80,12 @@ CASES: dict[str, tuple[list[Scan], list[int]]] = {
 
 @pytest.mark.parametrize(("scans", "revisions"), CASES.values(), ids=CASES)
 def test_revisions_of_the_open_outages(scans: list[Scan], revisions: list[int]) -> None:
-    problems = apply(AccountRecord(), scans).problems
+    problems = apply(AccountFacts(), scans).problems
     assert [problem.revision for problem in problems if not problem.ended_at] == revisions
 
 
 def test_later_alert_names_the_new_resource() -> None:
-    (problem,) = apply(AccountRecord(), [ONE, BOTH]).problems
+    (problem,) = apply(AccountFacts(), [ONE, BOTH]).problems
     assert "Not fully compared in Shop: B." in problem.message
 
 
@@ -103,13 +103,13 @@ def test_outage_of_an_earlier_release_ends() -> None:
         "problems": [problem],
         "failedStacks": {"111122223333/us-east-1/Shop": START},
     }
-    (ended,) = apply(AccountRecord.parse(json.dumps(stored).encode()), [{}]).problems
+    (ended,) = apply(AccountFacts.parse(json.dumps(stored).encode()), [{}]).problems
     assert ended.ended_at == START
 
 
 def test_scan_that_ended_just_before_the_first_one_joins_without_an_alert() -> None:
     """Concurrent scanners write the record in any order."""
-    (problem,) = apply(AccountRecord(), [ONE | {"finished_at": "2026-03-01T01:00:01Z"}, ONE | BLOG]).problems
+    (problem,) = apply(AccountFacts(), [ONE | {"finished_at": "2026-03-01T01:00:01Z"}, ONE | BLOG]).problems
     assert problem.revision == 1
 
 
@@ -120,18 +120,16 @@ def test_accounts_of_a_fleet_have_their_own_problems_under_one_heading() -> None
         for account in ("111122223333", "444455556666")
         for name in ("Blog", "Shop")
     ]
-    record = OutageTracker(stacks, scope="all", now=START, is_fleet=True).track(AccountRecord())
-    assert [problem.summary for problem in record.problems] == [DOWN, DOWN]
+    facts = OutageTracker(stacks, scope="all", now=START, is_fleet=True).track(AccountFacts())
+    assert [problem.summary for problem in facts.problems] == [DOWN, DOWN]
 
     recovered = [StackHealth(stack=health.stack) for health in stacks[1:]]
-    record = OutageTracker(recovered, scope="all", now=START, is_fleet=True).track(record)
-    assert [problem.ended_at for problem in record.problems] == ["", START]
+    facts = OutageTracker(recovered, scope="all", now=START, is_fleet=True).track(facts)
+    assert [problem.ended_at for problem in facts.problems] == ["", START]
 
 
 def test_unmanaged_resources_are_no_lost_watch() -> None:
     stack = StackId("111122223333", "us-east-1", UNMANAGED_STACK, SourceKind.CLOUDFORMATION)
     health = StackHealth(stack=stack, faults={DOWN: StackFault(failed_scans=2)})
-    (problem,) = (
-        OutageTracker([health], scope="all", now=START, is_fleet=True).track(AccountRecord()).problems
-    )
+    (problem,) = OutageTracker([health], scope="all", now=START, is_fleet=True).track(AccountFacts()).problems
     assert not problem.is_lost_watch

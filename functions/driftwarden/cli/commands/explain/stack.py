@@ -23,7 +23,7 @@ from driftwarden.core.stack_query import StackQuery
 from driftwarden.findings.health.outage import list_outage_stacks
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import load_supported_history, locate_account_record
+from driftwarden.findings.storage.store import load_supported_history, locate_account_facts
 from driftwarden.fleet.deployment.lookup import FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
@@ -81,7 +81,7 @@ def _explain(
 ) -> Iterator[StyledLine]:
     target = watched.find_target(stack)
     stored = load_supported_history(watched.reports, stack)
-    history = stored.record
+    history = stored.content
     if stack in scanned and not history.updated_at:
         raise PublishError(
             f"The record of earlier findings of {stack.description} {stored.error or 'is unreadable'}. "
@@ -126,7 +126,7 @@ def _explain_alerts(
     situation = Situation(now=format_timestamp(datetime.now(UTC)), is_run=False)
     if isinstance(target, FleetScanTarget):
         fleet = target.name
-        state = locate_alert_state(watched.reports, fleet).load().record
+        state = locate_alert_state(watched.reports, fleet).load().content
         situation = replace(situation, fleet=fleet, outage_stacks=list_outage_stacks(state))
         inventory = watched.inventories[fleet]
         if inventory:
@@ -139,7 +139,7 @@ def _explain_alerts(
     role_arn = None
     if isinstance(target, StackScanTarget):
         role_arn = target.role_arn
-    account = locate_account_record(watched.reports, history.stack_id, role_arn).load().record
+    account = locate_account_facts(watched.reports, history.stack_id, role_arn).load().content
     sent = add_shared_authors(history.sent, account.sent)
     situation = replace(situation, outage_stacks={history.stack_id})
     # The scanner of a listed stack delivers right after each scan.

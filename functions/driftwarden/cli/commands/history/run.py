@@ -146,7 +146,7 @@ def _load_pending(
             f"the record of earlier findings of {stack.name} {stored.error}. Events may be missing."
         )
     pending = {}
-    for path, body in queue_events(stored.record).pending_events.items():
+    for path, body in queue_events(stored.content).pending_events.items():
         day, name = path.split("/")
         item = LogObject(SCAN_LOG, day, stack, name)
         pending[item] = list(item.parse(body.encode()))

@@ -116,4 +116,4 @@ def _load_history_or_warn(session: CommandSession, bucket: ReportBucket, stack: 
         session.out.warn(
             f"{stack.description} is not listed, because its record of earlier findings {stored.error}."
         )
-    return stored.record
+    return stored.content

@@ -230,7 +230,7 @@ def _find_stack(bucket: ReportBucket, stacks: Sequence[StackId], path: str) -> S
     """Use the scanners' histories, because a requester may have no access to the stack's template."""
 
     def list_findings(stack: StackId) -> list[object]:
-        findings = load_supported_history(bucket, stack).record.open_findings
+        findings = load_supported_history(bucket, stack).content.open_findings
         return [finding for finding in findings if contains_construct(path, finding.resource.construct_path)]
 
     found = search_stacks(stacks, path, list_findings)

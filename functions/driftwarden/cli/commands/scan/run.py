@@ -139,7 +139,7 @@ def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> Sc
         ) from error
     alert = _describe_alert(deployment, report, is_sent=body["alerted"])
     if fleet:
-        history = load_history(deployment.reports, report.stack_id).record
+        history = load_history(deployment.reports, report.stack_id).content
         if has_due_topic_updates(history):
             alert = _describe_due_alert(deployment, fleet, history.owner)
     message = " ".join([alert, *body["problems"]]).strip()
@@ -154,7 +154,7 @@ def _describe_alert(deployment: Deployment, report: ScanReport, *, is_sent: bool
         return "No new alert was sent."
     if not is_sent:
         return ""
-    findings = load_history(deployment.reports, report.stack_id).record.findings
+    findings = load_history(deployment.reports, report.stack_id).content.findings
     has_ended = any(item.last_ended_at == report.finished_at and not item.is_scan_health for item in findings)
     if has_ended and not report.findings:
         return "On-call was told that the drift has ended."
@@ -224,7 +224,7 @@ def _collect_fleet_results(
     stacks = [member.stack_id for member in inventory.members]
     # Any other reason for an unsent alert would have failed the run.
     waiting = parse_stack_paths(
-        locate_alert_state(deployment.reports, fleet.name).load().record.unsent_stacks
+        locate_alert_state(deployment.reports, fleet.name).load().content.unsent_stacks
     )
     for stack, report in zip(stacks, load_latest_reports(deployment.reports, stacks), strict=True):
         if stack.ref.is_placeholder and report and not report.error:
@@ -274,7 +274,7 @@ def _select_targets(watched: WatchedStacks, queries: Sequence[StackQuery]) -> li
         if not (found or named_fleets):
             raise watched.build_unknown_error(query)
         if is_finding_id(query.name):
-            history = load_supported_history(watched.reports, found[0]).record
+            history = load_supported_history(watched.reports, found[0]).content
             complete_id(query.name, history.findings_by_id)  # Raises UsageError for an unknown id.
         stacks.update(found)
         fleets.update(named_fleets)
