@@ -164,7 +164,7 @@ def _needs_current_rules(history: FindingHistory, rules: RuleFileFacts | None) -
         return False
     if not rules.rules.keys() >= set(history.used_rules):
         return True  # A removed rule may still hide a finding.
-    # A new rule may answer a page, and only a scan ends its incident.
+    # A new rule may hide a critical finding, and only a scan ends its incident.
     has_critical = any(finding.level is SeverityLevel.CRITICAL for finding in history.open_findings)
     return has_critical and bool(rules.rules)
 

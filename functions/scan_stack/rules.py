@@ -71,9 +71,9 @@ def record_rules(
 def record_trusted_accounts(
     context: ScanContext, rules: RecordedRules, document: ScanReport
 ) -> tuple[RecordedRules, ScanReport]:
-    """Queue a page for each entry of `trusted_accounts` that first lowers a critical finding.
+    """Queue an urgent notice for each entry of `trusted_accounts` that first lowers a critical finding.
 
-    The page goes into the file's facts, which all stacks share. If that fails, it goes into the report,
+    The notice goes into the file's facts, which all stacks share. If that fails, it goes into the report,
     because the next scan will not see the edit as new.
     """
     accounts = {account for finding in document.findings for account in finding.lowered_by}

@@ -128,7 +128,7 @@ class Update:
         notes: Sentences about the authors of the finding's unsent revisions.
         new_tools: The names of the tools that become known authors through its alert.
         port_count: See `count_open_ports`. It orders the updates of one cause.
-        value_id: Identifies the value that a page is about.
+        value_id: Identifies the value that an urgent message is about.
         exit_status: The combined status of its stack's open findings.
     """
 

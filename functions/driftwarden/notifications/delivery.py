@@ -2,8 +2,8 @@
 
 The sender is a fleet, a listed stack, an account or a rule file. Its stored facts include what it has sent.
 
-A message is recorded after it is published, so a crash can repeat an alert, but cannot lose it. A page is a
-message to the urgent topic. It opens an incident (see `incidents.py`).
+A message is recorded after it is published, so a crash can repeat an alert, but cannot lose it. An urgent
+message opens an incident (see `incidents.py`).
 
 The updates that need no alert are queued for the next digest.
 """
@@ -81,9 +81,11 @@ def deliver(
     errors = ErrorLog(context.redactor)
     now = situation.now
 
-    # The incidents are saved first, so that each gets its end even if this sender stops after the page.
-    pages = [message for message in decision.messages if message.incident]
-    pending_incidents = {page.incident: build_incident(page, now, is_pending=True) for page in pages}
+    # The incidents are saved first, so that each gets its end even if this sender stops after opening it.
+    urgent_messages = [message for message in decision.messages if message.incident]
+    pending_incidents = {
+        message.incident: build_incident(message, now, is_pending=True) for message in urgent_messages
+    }
     stored, unsaved_incidents = _save_incidents(sender_facts, pending_incidents, errors)
 
     publisher = Publisher(context, stored.content, now, errors)
@@ -144,7 +146,7 @@ def _complete_situation(
     """Add the routes, and what is known to be stored."""
     incidents = sender_facts.content.sent.incidents.values()
     is_pending = any(member.is_pending for incident in incidents for member in incident.members)
-    situation = replace(situation, routes=context.topics, retries_pages=is_pending and context.has_pager())
+    situation = replace(situation, routes=context.topics, retries_urgent=is_pending and context.has_pager())
     if not sender_facts.is_saved:
         # A fleet that cannot store its own facts still has the stored histories, but not its incidents.
         return replace(situation, is_saved=bool(situation.fleet), loaded_stacks=())

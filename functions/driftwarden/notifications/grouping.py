@@ -26,7 +26,7 @@ class Message:
     Attributes:
         owner: Whose topic gets it; "" for the shared topic, and for the routes that all owners share.
         watched_stack_count: For an inventory, the size of the fleet, with `watched_account_count`.
-        incident: The name of the incident that a page opens.
+        incident: The name of the incident that an urgent message opens.
     """
 
     route: Route

@@ -38,7 +38,7 @@ class HoldRules:
         if update.needs_no_message:
             return Silence.OTHER_ALERT
         situation = self._situation
-        # With `every_scan`, each scanner alerts about its own failure. The outage still pages only once.
+        # With `every_scan`, each scanner alerts about its own failure. The pager still gets one message.
         is_released = situation.alerts_every_scan(update) and update.route is not Route.URGENT
         if update.is_in_outage and update.stack in situation.outage_stacks and not is_released:
             return Silence.ACCOUNT_PROBLEM

@@ -1,9 +1,8 @@
-"""Decides which incident a page opens, and when an incident ends, without I/O.
+"""Decides which incident an urgent message opens, and when an incident ends, without I/O.
 
-A page is a message to the urgent topic, with updates about findings, problems or notices.
-
-The updates of one page are the members of one incident. The sender stores the incident before it publishes
-the page. If it then fails to record the page, it repeats it under the same name, which opens no other.
+The updates of one message are the members of one incident. The sender stores the incident before it
+publishes the message. If it then fails to record that, it repeats the message under the same name, which
+opens no other incident.
 """
 
 from __future__ import annotations
@@ -22,27 +21,27 @@ _MAX_LABEL_LENGTH: Final = 100
 """With the deployment's name and the hash, an alarm name stays within CloudWatch's 255 characters."""
 
 
-def split_repeated_pages(
+def split_repeated_messages(
     updates: Sequence[Update],
     incidents: Mapping[str, Incident],
     loaded_stacks: Collection[StackId | None],
     *,
-    retries_pages: bool,
+    retries_urgent: bool,
 ) -> tuple[list[Message], list[Update]]:
-    """Return the pages whose incident already has a name, and the other updates that are due.
+    """Return the messages whose incident already has a name, and the other updates that are due.
 
     Args:
         updates: All updates for the urgent topic.
         incidents: The sender's open incidents, by name.
         loaded_stacks: The stacks whose facts are all among the updates. None stands for the fleet or account.
-        retries_pages: The urgent topic now has a subscriber, so pending members page again.
+        retries_urgent: The urgent topic now has a subscriber, so pending members are sent again.
     """
     index = _IncidentIndex(incidents)
     repeated: dict[str, list[Update]] = {}
     others = []
     for update in updates:
         if update.change == "unchanged":
-            is_retry = retries_pages and index.is_pending(update)
+            is_retry = retries_urgent and index.is_pending(update)
             # An incident is missing when its stack returns to the fleet, or the fleet's facts were lost.
             has_lost_incident = update.stack in loaded_stacks and index.is_incident_missing(update)
             if is_retry or has_lost_incident:
@@ -51,7 +50,7 @@ def split_repeated_pages(
             repeated.setdefault(name, []).append(update)
         else:
             others.append(update)
-    return [_build_repeated_page(name, group) for name, group in repeated.items()], others
+    return [_build_repeated_message(name, group) for name, group in repeated.items()], others
 
 
 class _IncidentIndex:
@@ -73,7 +72,7 @@ class _IncidentIndex:
         return self._names_by_value.get((_get_path(update.stack), update.value_id))
 
     def is_pending(self, update: Update) -> bool:
-        """Return whether the update's page was not published, or its topic had no confirmed subscriber."""
+        """Return whether the update's message was not published, or its topic had no confirmed subscriber."""
         return (update.sent_alert.incident, _get_path(update.stack), update.id) in self._pending
 
     def is_incident_missing(self, update: Update) -> bool:
@@ -81,8 +80,8 @@ class _IncidentIndex:
         return bool(update.sent_alert.incident) and (_get_path(update.stack), update.id) not in self._members
 
 
-def name_page(message: Message, fleet: str) -> Message:
-    """Return a page with the name of its new incident, such as `Shop-3f0c6b5d6a1e4d0f`.
+def name_incident(message: Message, fleet: str) -> Message:
+    """Return an urgent message with the name of its new incident, such as `Shop-3f0c6b5d6a1e4d0f`.
 
     The name depends only on the values, so that it is the same on a retry even if nothing could be stored.
     """
@@ -101,8 +100,8 @@ def name_page(message: Message, fleet: str) -> Message:
     return _set_name(message, f"{encode_segment(label)[:_MAX_LABEL_LENGTH]}-{compute_id(*values)}")
 
 
-def build_incident(page: Message, now: str, *, is_pending: bool) -> Incident:
-    """Return the incident that a page opens."""
+def build_incident(message: Message, now: str, *, is_pending: bool) -> Incident:
+    """Return the incident that an urgent message opens."""
     members = [
         IncidentMember(
             stack=_get_path(update.stack),
@@ -111,7 +110,7 @@ def build_incident(page: Message, now: str, *, is_pending: bool) -> Incident:
             is_brief=not update.sent_alert.is_open,
             is_pending=is_pending,
         )
-        for update in page.updates
+        for update in message.updates
     ]
     return Incident(paged_at=now, members=members)
 
@@ -140,7 +139,7 @@ def find_ended_members(
             update = current.get((member.stack, member.id))
             if update and _keeps_open(update, member):
                 continue
-            # A brief member was already undone or hidden when it paged. Only the next run ends it.
+            # A brief member was already undone or hidden when it was sent. Only the next run ends it.
             if member.is_brief and run_started < incident.paged_at:
                 continue
             ended.setdefault(name, []).append(member)
@@ -164,7 +163,7 @@ def _keeps_open(update: Update, member: IncidentMember) -> bool:
     return update.sent_alert.is_open and not member.is_brief
 
 
-def _build_repeated_page(name: str, updates: list[Update]) -> Message:
+def _build_repeated_message(name: str, updates: list[Update]) -> Message:
     stacks = {update.stack for update in updates}
     grouping: Grouping = UNGROUPED
     if len(stacks) > 1 or None in stacks:
@@ -172,11 +171,11 @@ def _build_repeated_page(name: str, updates: list[Update]) -> Message:
     return _set_name(Message(Route.URGENT, "", grouping, updates), name)
 
 
-def _set_name(page: Message, name: str) -> Message:
+def _set_name(message: Message, name: str) -> Message:
     updates = [
-        replace(update, sent_alert=replace(update.sent_alert, incident=name)) for update in page.updates
+        replace(update, sent_alert=replace(update.sent_alert, incident=name)) for update in message.updates
     ]
-    return replace(page, updates=updates, incident=name)
+    return replace(message, updates=updates, incident=name)
 
 
 def _get_path(stack: StackId | None) -> str:

@@ -55,7 +55,7 @@ class ErrorLog:
     lacks_subscriber: bool = False
 
     def add_publish_error(self, error: Exception) -> None:
-        """Log why an alert, a page or the end of an incident was not published."""
+        """Log why a message or the end of an incident was not published."""
         if isinstance(error, NoSubscriber):
             self.add(error)
             self.lacks_subscriber = True

@@ -4,8 +4,8 @@ An update with news has one of four outcomes. It is due, and goes into a message
 into the next digest. It is held, and a later delivery decides again. Or it is silent, and is only recorded
 because a rule hides it or another message stands for it.
 
-The due updates are arranged into the messages of each route, with pages first. With `every_scan`, reminders
-repeat the unchanged updates.
+The due updates are arranged into the messages of each route, the urgent ones first. With `every_scan`,
+reminders repeat the unchanged updates.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from driftwarden.findings.model.sent import IncidentMember, SentLog
 from driftwarden.notifications.causes import Hold, Route, Silence, Update
 from driftwarden.notifications.grouping import Message, group_updates
 from driftwarden.notifications.holds import HoldRules
-from driftwarden.notifications.incidents import find_ended_members, name_page, split_repeated_pages
+from driftwarden.notifications.incidents import find_ended_members, name_incident, split_repeated_messages
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.timing import Timing, TimingRule, mark_deferred
 
@@ -108,8 +108,8 @@ def decide(updates: Iterable[Update], sent: SentLog, situation: Situation) -> De
         situation: The time and the settings.
     """
     divided = _divide_updates(updates, situation)
-    repeated_pages, urgent_news = split_repeated_pages(
-        divided.urgent, sent.incidents, situation.loaded_stacks, retries_pages=situation.retries_pages
+    repeated_messages, urgent_news = split_repeated_messages(
+        divided.urgent, sent.incidents, situation.loaded_stacks, retries_urgent=situation.retries_urgent
     )
     news = _SortedNews([*divided.news, *urgent_news], sent, situation)
     due = news.due
@@ -119,7 +119,7 @@ def decide(updates: Iterable[Update], sent: SentLog, situation: Situation) -> De
     released = {(update.stack, update.id) for update in due if update.hold and update.route is not Route.CHAT}
     to_remind = [u for u in divided.unchanged if (u.stack, u.id) not in released]
     reminders = list(_build_reminders(to_remind, situation))
-    messages = [*repeated_pages, *_build_messages(due, reminders, situation)]
+    messages = [*repeated_messages, *_build_messages(due, reminders, situation)]
     if situation.scan_result and not any(message.route is Route.TOPIC for message in messages):
         messages += _build_result_messages(situation.scan_result, situation)
     ended_members = _find_ended_members(divided.urgent, sent, situation)
@@ -186,8 +186,8 @@ def _build_messages(
 ) -> Iterator[Message]:
     """Yield the messages of each route. Those of all owners share the urgent topic and chat."""
     by_route = group_by(due, lambda update: update.route)
-    for page in _group_news(Route.URGENT, _ALL_OWNERS, by_route.get(Route.URGENT, []), situation):
-        yield name_page(page, situation.fleet)
+    for message in _group_news(Route.URGENT, _ALL_OWNERS, by_route.get(Route.URGENT, []), situation):
+        yield name_incident(message, situation.fleet)
     for route in (Route.CHAT, Route.TOPIC):
         news = by_route.get(route, [])
         own_reminders = [reminder for reminder in reminders if reminder.route is route]

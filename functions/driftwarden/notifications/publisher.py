@@ -1,8 +1,4 @@
-"""Publishes the pages, chat messages and alerts of one delivery to SNS. It stores nothing.
-
-A page is a message to the urgent topic. It opens an incident, which ends with the last of its findings and
-problems (its members).
-"""
+"""Publishes the urgent messages, chat messages and alerts of one delivery to SNS. It stores nothing."""
 
 from __future__ import annotations
 
@@ -46,8 +42,8 @@ class Published:
     """What a delivery has published.
 
     Attributes:
-        messages: The pages and the alerts.
-        received_incidents: The incidents whose page reached a confirmed subscriber, by name.
+        messages: The urgent messages and the alerts.
+        received_incidents: The incidents whose message reached a confirmed subscriber, by name.
     """
 
     messages: list[Message]
@@ -65,16 +61,16 @@ class Publisher:
     errors: ErrorLog
 
     def publish(self, messages: Sequence[Message]) -> Published:
-        """Publish the pages, then the chat messages, and then the alerts."""
+        """Publish the urgent messages, then the chat messages, and then the alerts."""
         by_route = group_by(messages, lambda message: message.route)
         sent = []
         received_incidents = {}
-        for page in by_route.get(Route.URGENT, ()):
+        for message in by_route.get(Route.URGENT, ()):
             try:
-                has_subscriber = self._publish_page(page)
+                has_subscriber = self._publish_urgent(message)
                 if has_subscriber:
-                    received_incidents[page.incident] = build_incident(page, self.now, is_pending=False)
-                sent.append(page)
+                    received_incidents[message.incident] = build_incident(message, self.now, is_pending=False)
+                sent.append(message)
             except Exception as error:
                 self.errors.add_publish_error(error)
 
@@ -95,7 +91,7 @@ class Publisher:
 
         Args:
             ended_members: The members that have ended, by the name of their incident.
-            opened: The incidents of this delivery's pages, which can add members.
+            opened: The incidents of this delivery's urgent messages, which can add members.
 
         Returns:
             `ended_members` without the incidents whose end could not be published, so that it stays due.
@@ -112,8 +108,8 @@ class Publisher:
                 self.errors.add_publish_error(error)
         return removable
 
-    def _publish_page(self, page: Message) -> bool:
-        """Publish a page, and return whether its topic has a confirmed subscriber."""
+    def _publish_urgent(self, message: Message) -> bool:
+        """Publish an urgent message, and return whether its topic has a confirmed subscriber."""
         # Imported lazily, here and below: most scans send no alert.
         from driftwarden.notifications.alert.alarm import Alarm
         from driftwarden.notifications.alert.build import build_alert_document
@@ -121,10 +117,10 @@ class Publisher:
 
         context = self.context
         topic = context.topics[Route.URGENT]
-        document = build_alert_document(page, self.sender_facts, context)
-        alarm = Alarm(context.deployment, page.incident, topic, self.now)
+        document = build_alert_document(message, self.sender_facts, context)
+        alarm = Alarm(context.deployment, message.incident, topic, self.now)
         has_pager = context.has_pager()
-        publish_notification(context.clients, topic, alarm.render_page(document))
+        publish_notification(context.clients, topic, alarm.render_start(document))
         return has_pager
 
     def _publish_end(self, incident: str) -> None:

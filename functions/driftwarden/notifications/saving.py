@@ -87,7 +87,7 @@ class DeliverySaver(Generic[F]):
         )
 
     def list_unpublished_stacks(self) -> set[StackId]:
-        """Return the stacks that have an alert or a page that could not be published."""
+        """Return the stacks that have an alert or an urgent message that could not be published."""
         stacks: set[StackId] = set()
         for message in self._failed:
             if message.route is not Route.CHAT:
@@ -214,7 +214,7 @@ def record_messages(sent: SentLog, messages: Sequence[Message], now: str) -> Sen
 
     Args:
         sent: What it had sent before.
-        messages: The alerts and pages that were received. Chat repeats them, and must not hold an update.
+        messages: Those that were received outside chat. Chat repeats them, and must not hold an update.
         now: Current time (ISO 8601).
     """
     updates = [update for message in messages for update in message.updates]

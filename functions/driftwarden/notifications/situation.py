@@ -29,7 +29,7 @@ class Situation:
         loaded_stacks: The stacks whose stored facts are all among the updates. None stands for the facts
             of the fleet or account. An incident can end only for these.
         run_started: When a fleet's run started, if that is earlier than `now`.
-        retries_pages: A page is pending, and the urgent topic now has a confirmed subscriber.
+        retries_urgent: An urgent message is pending, and the urgent topic now has a confirmed subscriber.
     """
 
     now: str
@@ -46,7 +46,7 @@ class Situation:
     is_saved: bool = True
     loaded_stacks: Collection[StackId | None] = ()
     run_started: str = ""
-    retries_pages: bool = False
+    retries_urgent: bool = False
 
     def alerts_every_scan(self, update: Update) -> bool:
         """Return whether the rule file sets `every_scan`, and that applies to an update."""

@@ -42,7 +42,7 @@ class TimingRule:
         self._deleted_for_alert = deleted - self._deleted_for_digest
 
     def find_timing(self, update: Update) -> Timing:
-        """Return when an update is sent. Pages, problems and most notices have no `changes`."""
+        """Return when an update is sent. Urgent updates, problems and most notices have no `changes`."""
         if update.cause.kind == "destroyed" and update.stack in self._deleted_for_digest:
             return Timing.DIGEST
         changes = update.changes

@@ -90,7 +90,7 @@ def has_due_updates(facts: Facts) -> bool:
 
 
 def has_due_topic_updates(facts: Facts) -> bool:
-    """Return whether a sender has anything to send or record, apart from pages, chat and known outages."""
+    """Return whether a sender has anything to send or record for the topic, apart from known outages."""
     for update in _list_route_updates(facts, _NO_TIME, "", Route.TOPIC):
         sent = facts.sent.alerts.get(update.id)
         is_known = update.is_in_outage and sent and sent.revision == update.sent_alert.revision

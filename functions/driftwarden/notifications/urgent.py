@@ -1,10 +1,10 @@
 """Compares stored facts with what the pager has received, without I/O.
 
-Four things page: a critical finding, a notice that a critical value is hidden, an exclusion or trusted
+Four things are urgent: a critical finding, a notice that a critical value is hidden, an exclusion or trusted
 account that takes effect, and stacks that could not be scanned for `RUNS_BEFORE_URGENT` runs (lost watch).
-A page opens an incident in the pager.
+An urgent message opens an incident in the pager.
 
-An update's `value_id` identifies the value that paged, so that a repeated page joins the same incident.
+An update's `value_id` identifies its value, so that a repeated message joins the same incident.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ class Urgency(Enum):
 
     NONE = auto()
     NEW = auto()
-    """It pages, and keeps its incident open."""
+    """It is sent, and keeps its incident open."""
     BRIEF = auto()
-    """A critical value was undone, hidden or lowered before it paged. It pages until the next run."""
+    """A critical value was undone, hidden or lowered before it was sent. The next run ends its incident."""
     OPEN = auto()
-    """It has paged, and keeps its incident open."""
+    """It was sent, and keeps its incident open."""
     OVER = auto()
-    """It has paged, and no longer keeps its incident open."""
+    """It was sent, and no longer keeps its incident open."""
 
 
 def list_urgent_updates(facts: Facts, now: str) -> list[Update]:
@@ -89,7 +89,7 @@ def _compare_finding(
     key = finding.revisions.id
     value_id = compute_id(finding.key, finding.live_hash, finding.revisions.number)
     if finding.timeline.was_suppressed:
-        # Withdrawing a rule answers the page about a hidden value, so that incident continues.
+        # Withdrawing a rule answers the message about a hidden value, so that incident continues.
         value_id = compute_id(finding.fingerprint)
     if urgency is Urgency.NEW:
         yield replace(
@@ -99,7 +99,7 @@ def _compare_finding(
         yield builder.describe(
             finding, "unchanged", get_cause(finding), builder.last_alerts[key], value_id=value_id
         )
-    elif value := _find_unpaged_value(history, finding):  # Urgency.BRIEF
+    elif value := _find_unsent_critical_value(history, finding):  # Urgency.BRIEF
         yield _describe_brief(builder, finding, value)
     else:  # Urgency.OVER
         sent_alert = _build_closed_alert(builder, finding, builder.last_alerts[key].live_hash)
@@ -119,11 +119,11 @@ def _describe_brief(builder: UpdateBuilder, finding: TrackedFinding, value: Conf
     return replace(update, value_id=compute_id(finding.key, value.live_hash, value.revision))
 
 
-def _build_closed_alert(builder: UpdateBuilder, finding: TrackedFinding, paged_hash: str) -> SentAlert:
-    """Remember a paged value that is still live, so that the notice of its suppression does not page."""
+def _build_closed_alert(builder: UpdateBuilder, finding: TrackedFinding, sent_hash: str) -> SentAlert:
+    """Remember a sent value that is still live, so that the notice of its suppression is not urgent."""
     sent_alert = builder.build_end_alert(finding)
-    if is_live(finding) and finding.live_hash == paged_hash:
-        return replace(sent_alert, live_hash=paged_hash)
+    if is_live(finding) and finding.live_hash == sent_hash:
+        return replace(sent_alert, live_hash=sent_hash)
     return sent_alert
 
 
@@ -132,7 +132,7 @@ def _rate_finding(history: FindingHistory, finding: TrackedFinding) -> Urgency:
     sent = history.sent.urgent.get(finding.revisions.id)
     was_open = sent is not None and sent.is_open
     is_urgent = _is_urgent(history, finding, was_open=was_open)
-    if _find_unpaged_value(history, finding) is None:
+    if _find_unsent_critical_value(history, finding) is None:
         return _rate_transition(is_urgent=is_urgent, was_open=was_open)
     if is_urgent:
         return Urgency.NEW
@@ -140,7 +140,7 @@ def _rate_finding(history: FindingHistory, finding: TrackedFinding) -> Urgency:
 
 
 def _rate_problem(problem: Problem, sent: SentAlert | None) -> Urgency:
-    """Return the urgency of a problem. Only lost watch pages, once it has lasted, and no owner's copy."""
+    """Return the urgency of a problem. Only lost watch that has lasted is urgent, and no owner's copy."""
     was_open = sent is not None and sent.is_open
     has_lasted = was_open or problem.runs >= RUNS_BEFORE_URGENT
     is_urgent = problem.is_lost_watch and has_lasted and not (problem.ended_at or problem.owner)
@@ -148,19 +148,19 @@ def _rate_problem(problem: Problem, sent: SentAlert | None) -> Urgency:
 
 
 def _is_urgent_notice(facts: Facts, notice: Notice) -> bool:
-    """Return whether a notice pages. One about a hidden critical value does, unless its finding does."""
+    """Return whether a notice is urgent. One about a hidden critical value is, unless its finding is."""
     if not isinstance(facts, FindingHistory):
         return bool(notice.fingerprint)
     if notice.severity is not SeverityLevel.CRITICAL or not notice.fingerprint:
         return False
     for finding in facts.findings:
-        known = _find_unpaged_value(facts, finding) or facts.sent.urgent.get(finding.revisions.id)
+        known = _find_unsent_critical_value(facts, finding) or facts.sent.urgent.get(finding.revisions.id)
         if known and notice.fingerprint == f"{finding.key} {known.live_hash}":
             return False
     return True
 
 
-def _find_unpaged_value(history: FindingHistory, finding: TrackedFinding) -> ConfirmedValue | None:
+def _find_unsent_critical_value(history: FindingHistory, finding: TrackedFinding) -> ConfirmedValue | None:
     """Return the finding's last critical value, unless the pager has received it or a wider policy."""
     sent = history.sent.urgent.get(finding.revisions.id)
     for value in reversed(finding.revisions.values):

@@ -79,7 +79,7 @@ class Notice(LenientModel):
     """A condition other than drift that is alerted once. `message` is redacted.
 
     A notice about a suppressed finding has a `fingerprint` of the finding and its live value. One about
-    the rule file has a fingerprint only if it pages. `author` is the ARN of whoever changed that file, if
+    the rule file has a fingerprint only if it is urgent. `author` is the ARN of whoever changed that file, if
     known. `isRuleFile` is set if that file is the corrupt object.
     """
 

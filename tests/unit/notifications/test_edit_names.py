@@ -77,7 +77,7 @@ def test_page_has_the_names_before_the_details(alert_about: AlertFactory) -> Non
     names = list_names(8)
     document = AlertDocument.model_validate_json(alert_about(names).json)
     alarm = Alarm("Driftwarden", "1", "arn:aws:sns:us-east-1:111122223333:urgent", "2026-03-01T08:00:00Z")
-    description = json.loads(alarm.render_page(document).json)["AlarmDescription"]
+    description = json.loads(alarm.render_start(document).json)["AlarmDescription"]
     assert [name for name in names if name not in description] == []
 
 
@@ -87,7 +87,7 @@ def test_page_has_its_first_changed_field(alert_about: AlertFactory, count: int)
     long_edit = Difference(path=("Policy", "é" * 150), expected="ü" * 200, live="ö" * 200)
     document = AlertDocument.model_validate_json(alert_about(list_names(count, 100), (long_edit,)).json)
     alarm = Alarm("Driftwarden", "1", "arn:aws:sns:us-east-1:111122223333:urgent", "2026-03-01T08:00:00Z")
-    description = json.loads(alarm.render_page(document).json)["AlarmDescription"]
+    description = json.loads(alarm.render_start(document).json)["AlarmDescription"]
     assert re.search(r'^  Policy\.é.*ö\.\.\."$', description, re.MULTILINE)
 
 

@@ -144,7 +144,7 @@ NONE: Final = SentLog()
 BRIEF: Final = make_incident(A, is_brief=True)
 RUN: Final = Situation(now=NOW, fleet="shops", routes=(Route.URGENT,), loaded_stacks=(A, B, None))
 EVENT: Final = replace(RUN, is_run=False, loaded_stacks=(A,))
-RETRY: Final = replace(RUN, retries_pages=True)
+RETRY: Final = replace(RUN, retries_urgent=True)
 
 DECISIONS: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
     "one stack": ([NEW], NONE, RUN, "page A"),
@@ -266,7 +266,7 @@ def test_page_of_the_largest_alert_fits_in_an_sns_message(character: str) -> Non
     document = build_alert_document(page, AccountFacts(), MemorySender().context)
     lines = 500 * [20 * character]
     document = document.model_copy(update={"subject": 100 * "s", "introduction": lines, "next_steps": lines})
-    alert = Alarm(100 * "d", 117 * "i", URGENT_TOPIC, NOW).render_page(document)
+    alert = Alarm(100 * "d", 117 * "i", URGENT_TOPIC, NOW).render_start(document)
     assert len(alert.subject) < 100
     assert alert.size - render_alert(document).size < 262_144 - MAX_BYTES
 

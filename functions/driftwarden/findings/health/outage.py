@@ -1,7 +1,7 @@
 """Tracks outages. An outage is one problem for the stacks of an account that have the same fault.
 
 For example, a service control policy denies IAM. The first stack with an unreadable role opens the problem,
-and the others join it without an alert. It ends with the last recovery, and pages only if two scans of a
+and the others join it without an alert. It ends with the last recovery, and is urgent only if two scans of a
 stack in a row compare nothing. Each owner has a copy, which is tracked in the same way for its own stacks.
 
 Each history has the faults of its stack (see `faults.py`). A listed stack's scanner applies them to its

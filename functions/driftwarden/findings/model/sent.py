@@ -24,7 +24,7 @@ class SentAlert:
         is_digest_only: The finding has had no alert since it last opened.
         pending_revisions: Those that had an alert while their author was pending.
         grouping: Why it had no message of its own, such as `cause` or `inventory`; or "".
-        incident: The name of the incident that a page opened.
+        incident: The name of the incident that an urgent message opened.
     """
 
     revision: int
@@ -61,9 +61,9 @@ class IncidentMember(LenientModel):
     Attributes:
         stack: As `build_stack_path` formats it; "" for a problem of a fleet or an account.
         id: Its key in `SentLog.urgent`.
-        value_id: Identifies the value that paged.
-        is_brief: It was already undone or hidden when it paged, so it ends with the next run.
-        is_pending: Its page has not been published yet, or the topic had no confirmed subscriber.
+        value_id: Identifies the value that the pager got.
+        is_brief: It was already undone or hidden when it was sent, so it ends with the next run.
+        is_pending: Its message has not been published yet, or the topic had no confirmed subscriber.
     """
 
     stack: str
@@ -74,13 +74,13 @@ class IncidentMember(LenientModel):
 
 
 class Incident(LenientModel):
-    """A page whose end has not been sent."""
+    """An urgent message that was sent at `paged_at`, and whose end has not been sent."""
 
     paged_at: Timestamp
     members: list[IncidentMember]
 
     def merge(self, later: Self) -> Self:
-        """Return the incident with the members of a repeated page."""
+        """Return the incident with the members of a repeated message."""
         members = {(member.stack, member.id): member for member in (*self.members, *later.members)}
         return later.model_copy(update={"members": list(members.values())})
 

@@ -166,7 +166,7 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
         return ""
 
     if suppression:
-        # The alert about a rule announces the value that it names, but that alert does not page.
+        # The alert about a rule announces the value that it names, but that alert is not urgent.
         is_announced = suppression.pins_value and level is not SeverityLevel.CRITICAL
         if is_announced or suppression.managed_by or suppression.author:
             return ""

@@ -1,4 +1,4 @@
-"""Renders pages and their ends as CloudWatch alarm notifications, which paging services accept.
+"""Renders the start and the end of an incident as CloudWatch alarm notifications, which pagers accept.
 
 The fields are those of "Schema when a metric alarm changes state" in the CloudWatch User Guide ("Notifying
 users on alarm changes"). No such alarm or metric exists in CloudWatch.
@@ -48,10 +48,10 @@ class Alarm:
 
     @property
     def name(self) -> str:
-        """The `AlarmName`, by which a paging service matches an end to its page."""
+        """The `AlarmName`, by which a pager matches an incident's end to its start."""
         return f"{self.deployment}-{self.incident}"
 
-    def render_page(self, document: AlertDocument) -> Alert:
+    def render_start(self, document: AlertDocument) -> Alert:
         """Return the message that opens the incident. Its description has the start of the email."""
         # The location comes first, because a long summary loses its end.
         location = format_location(document)
@@ -65,7 +65,7 @@ class Alarm:
         return self.wrap(render_alert(document), description)
 
     def wrap(self, alert: Alert, description: str) -> Alert:
-        """Return an alert as a page. Its JSON body keeps its own fields."""
+        """Return an alert as an urgent message. Its JSON body keeps its own fields."""
         fields = self._build_fields("ALARM", alert.subject, description)
         return Alert(
             subject=_format_subject("ALARM", alert.subject),
@@ -106,7 +106,7 @@ class Alarm:
                 "StatisticType": "Statistic",
                 "Statistic": "MAXIMUM",
                 "Unit": None,
-                # Alerta also matches the first dimension, so it must be the same in a page and its end.
+                # Alerta also matches the first dimension, so it must be the same at the start and the end.
                 "Dimensions": [{"name": "Incident", "value": self.incident}],
                 "Period": 60,
                 "EvaluationPeriods": 1,

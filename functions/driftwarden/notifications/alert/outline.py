@@ -46,7 +46,7 @@ class StackScan:
 
     @property
     def other_drift(self) -> list[TrackedFinding]:
-        """The other open findings that count as drift. They do not rate the alert, so they page nobody."""
+        """The other open findings that count as drift. They do not affect the alert's severity."""
         return [finding for finding in self.other_open_findings if finding.is_resource_drift]
 
 

@@ -247,7 +247,7 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
 
 
 def hash_value(finding: TrackedFinding) -> str:
-    """Return a hash that changes when an open finding opens again, or gets a value that would page."""
+    """Return a hash that changes when an open finding opens again, or gets a value for the pager."""
     value: object = finding.live_hash
     if current := finding.revisions.current:
         value = current.first_revision
