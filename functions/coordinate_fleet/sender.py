@@ -190,7 +190,7 @@ class FleetSender:
 
     def _report(self, outcome: DeliveryOutcome[F]) -> DeliveryOutcome[F]:
         report_missing_subscriber([outcome], self._context.deployment)
-        self.errors += outcome.failures
+        self.errors += outcome.unreported_errors
         return outcome
 
 

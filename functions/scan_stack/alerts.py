@@ -40,7 +40,9 @@ def send_alerts(
     if context.event.fleet and scan.history.is_saved:
         errors = _request_fleet_delivery(context, scan.history.content, rules)
         return DeliveryOutcome(
-            sender_facts=scan.history, errors=[*rules.errors, *errors], failures=[*rules.failures]
+            sender_facts=scan.history,
+            errors=[*rules.errors, *errors],
+            unreported_errors=[*rules.unreported_errors],
         )
     return _deliver_directly(context, scan, rules)
 
@@ -113,10 +115,10 @@ def _deliver_directly(
     report_missing_subscriber([*shared_outcomes, outcome], context.environment.deployment)
     for file in rule_files:
         outcome.errors.extend(file.errors)
-        outcome.failures.extend(file.failures)
+        outcome.unreported_errors.extend(file.unreported_errors)
     for shared in shared_outcomes:
         outcome.errors.extend(shared.errors)
-        outcome.failures.extend(shared.failures)
+        outcome.unreported_errors.extend(shared.unreported_errors)
     return outcome
 
 

@@ -28,7 +28,7 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
     location = stored.report.location
     history = stored.history.content
     errors = [*stored.errors, *alerts.errors]
-    has_output_failed = bool(stored.failures or alerts.failures)
+    has_output_failed = bool(stored.unreported_errors or alerts.unreported_errors)
     if document.error and not document.destroyed:
         cause = redactor.sanitize_text(f"{document.error.error_class}: {document.error.message}")
         message = "; ".join((cause, *errors))

@@ -31,7 +31,7 @@ class RecordedRules:
     errors: tuple[str, ...] = ()
 
     @property
-    def failures(self) -> tuple[str, ...]:
+    def unreported_errors(self) -> tuple[str, ...]:
         """The errors that keep a change from being announced. An unreadable file has the scan's own alert."""
         if self.file is None:
             return ()

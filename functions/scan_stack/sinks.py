@@ -46,7 +46,7 @@ def export_findings(context: ScanContext, comparison: Comparison, scan: StoredSc
     scan = replace(scan, sink_errors=tuple(failures.values()))
 
     history = scan.history
-    errors = list(scan.failures)
+    errors = list(scan.unreported_errors)
     logged = _write_event_log(context, history, errors)
 
     def record_exports(exported: FindingHistory) -> FindingHistory:
@@ -57,13 +57,13 @@ def export_findings(context: ScanContext, comparison: Comparison, scan: StoredSc
 
     if history.is_saved:
         try:
-            return replace(scan, history=history.update(record_exports), failures=tuple(errors))
+            return replace(scan, history=history.update(record_exports), unreported_errors=tuple(errors))
         except PublishError as error:
             errors.append(log_error(error))
 
     # The scan lease passes what the sinks received to the next scan.
     in_memory = replace(history, content=record_exports(history.content))
-    return replace(scan, history=in_memory, failures=tuple(errors), has_unsaved_findings=True)
+    return replace(scan, history=in_memory, unreported_errors=tuple(errors), has_unsaved_findings=True)
 
 
 def _write_event_log(

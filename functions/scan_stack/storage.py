@@ -34,7 +34,7 @@ class StoredScan:
     """The history and the report after a scan.
 
     Attributes:
-        failures: The redacted errors of S3, apart from that of the report. No alert mentions them.
+        unreported_errors: The redacted errors of S3, apart from that of the report. No alert mentions them.
         sink_errors: Redacted messages. Each is also a problem in the history.
         page_error: Why the HTML page could not be rendered, or "".
         has_unsaved_findings: The stored history lacks this scan, or what the sinks received.
@@ -42,7 +42,7 @@ class StoredScan:
 
     history: StoredFacts[FindingHistory]
     report: StoredReport
-    failures: tuple[str, ...]
+    unreported_errors: tuple[str, ...]
     sink_errors: tuple[str, ...] = ()
     page_error: str = ""
     has_unsaved_findings: bool = False
@@ -50,7 +50,7 @@ class StoredScan:
     @property
     def errors(self) -> list[str]:
         """All redacted messages."""
-        return list(filter(None, (*self.failures, self.report.storage_error, *self.sink_errors)))
+        return list(filter(None, (*self.unreported_errors, self.report.storage_error, *self.sink_errors)))
 
 
 def store_scan(
@@ -91,7 +91,7 @@ def store_scan(
     if may_replace_latest:
         _try_s3(partial(bucket.store_latest, report.document), errors)
 
-    return StoredScan(history=history, report=report, failures=tuple(errors), page_error=page_error)
+    return StoredScan(history=history, report=report, unreported_errors=tuple(errors), page_error=page_error)
 
 
 def _prepare_history_update(

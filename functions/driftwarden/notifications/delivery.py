@@ -109,7 +109,7 @@ def deliver(
         unsent=saver.list_unpublished_stacks() | unqueued_stacks | unsaved_stacks,
         unsaved_incidents=unsaved_incidents,
         errors=errors.errors,
-        failures=errors.failures,
+        unreported_errors=errors.unreported_errors,
         lacks_subscriber=errors.lacks_subscriber,
     )
 
@@ -136,7 +136,7 @@ def _save_incidents(
     try:
         return stored.update(lambda facts: facts.add_incidents(added)), {}
     except Exception as error:
-        errors.add_failure(error)
+        errors.add_unreported(error)
         return stored, dict(added)
 
 

@@ -31,7 +31,7 @@ class DeliveryOutcome(Generic[F]):
         unsent: The stacks that have an update that could not be sent or recorded, apart from those for chat.
         unsaved_incidents: The open incidents that the stored `sender_facts` may lack, by name.
         errors: Redacted messages.
-        failures: Those `errors` that no other alert or alarm reports.
+        unreported_errors: Those `errors` that no other alert or alarm reports.
         lacks_subscriber: An owner's or the shared topic has no confirmed subscriber.
     """
 
@@ -41,7 +41,7 @@ class DeliveryOutcome(Generic[F]):
     unsent: set[StackId] = field(default_factory=set)
     unsaved_incidents: dict[str, Incident] = field(default_factory=dict)
     errors: list[str] = field(default_factory=list)
-    failures: list[str] = field(default_factory=list)
+    unreported_errors: list[str] = field(default_factory=list)
     lacks_subscriber: bool = False
 
 
@@ -51,7 +51,7 @@ class ErrorLog:
 
     redactor: Redactor
     errors: list[str] = field(default_factory=list)
-    failures: list[str] = field(default_factory=list)
+    unreported_errors: list[str] = field(default_factory=list)
     lacks_subscriber: bool = False
 
     def add_publish_error(self, error: Exception) -> None:
@@ -60,12 +60,12 @@ class ErrorLog:
             self.add(error)
             self.lacks_subscriber = True
         else:
-            self.add_failure(error)
+            self.add_unreported(error)
 
-    def add_failure(self, error: Exception) -> None:
+    def add_unreported(self, error: Exception) -> None:
         """Log an error that no other alert or alarm reports."""
         text = self.add(error)
-        self.failures.append(text)
+        self.unreported_errors.append(text)
 
     def add(self, error: Exception) -> str:
         """Log an error, and return its redacted message."""

@@ -25,7 +25,7 @@ _GROUPINGS: Final = {
 
 
 def explain_alerts(
-    history: FindingHistory, sent: SentLog, situation: Situation, *, has_failed: bool = False
+    history: FindingHistory, sent: SentLog, situation: Situation, *, has_publish_failed: bool = False
 ) -> list[tuple[TrackedFinding, str]]:
     """Return the open, suppressed and recently ended findings, each with why it did or did not alert.
 
@@ -33,7 +33,7 @@ def explain_alerts(
         history: The stack's finding history.
         sent: What its fleet has sent, or the stack itself if it is listed.
         situation: What the sender would get now.
-        has_failed: The last delivery could not send the stack's alerts.
+        has_publish_failed: The last delivery could not send the stack's alerts.
     """
     updates = [u for u in list_updates(history, situation.now) if u.route is Route.TOPIC]
     decision = decide(updates, sent, situation)
@@ -50,7 +50,7 @@ def explain_alerts(
         elif update.id in deferred_ids:
             waiting[update.id] = "The change needs no alert, and will be in a digest."
         elif update.change != "attributed":
-            waiting[update.id] = _explain_due(holds.get(update.id), situation, has_failed)
+            waiting[update.id] = _explain_due(holds.get(update.id), situation, has_publish_failed)
 
     ids = {finding.key: finding.revisions.id for finding in history.findings}
     reasons: dict[str, tuple[TrackedFinding, str]] = {}
@@ -84,13 +84,13 @@ def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[
         yield "It needed no alert, for example because only a running deploy showed it."
 
 
-def _explain_due(hold: Hold | None, situation: Situation, has_failed: bool) -> str:
+def _explain_due(hold: Hold | None, situation: Situation, has_publish_failed: bool) -> str:
     when = "the next scan"
     if situation.fleet:
         when = f"the next scan of fleet {situation.fleet}"
     if hold:
         return f"The alert waits, because {hold}."
-    if has_failed:
+    if has_publish_failed:
         return f"The alert was not delivered: {_UNDELIVERED}. It is retried by {when}."
     return f"The alert is due, and is sent by {when} at the latest."
 

@@ -110,7 +110,7 @@ class DeliverySaver(Generic[F]):
         try:
             account.update(change)
         except PublishError as error:
-            self._errors.add_failure(error)
+            self._errors.add_unreported(error)
             self._own_updates.postpone({update.id for update in updates if _resets_authors(update)})
 
     def save_histories(
@@ -130,7 +130,7 @@ class DeliverySaver(Generic[F]):
                 stored = context.load_history(stack)
                 stored.update(lambda old: updates.apply(old, has_chat=has_chat).add_incidents(incidents))
             except Exception as error:
-                self._errors.add_failure(error)
+                self._errors.add_unreported(error)
                 unsaved_stacks.add(stack)
 
         map_concurrently(save, [stack for stack, updates in self._updates_by_stack.items() if updates.sent])
@@ -164,7 +164,7 @@ class DeliverySaver(Generic[F]):
         try:
             return stored.update(change)
         except Exception as error:
-            self._errors.add_failure(error)
+            self._errors.add_unreported(error)
             return stored
 
 

@@ -211,7 +211,7 @@ def test_delivery(
     sender.failing = failing
     sender.store(make_history(EXPOSED))
     scope = sender.store(AccountFacts(sent=sent))
-    assert bool(deliver(scope, updates, RUN, sender.context).failures) is bool(failing)
+    assert bool(deliver(scope, updates, RUN, sender.context).unreported_errors) is bool(failing)
     assert list_states(sender) == states
     assert [len(incident.members) for incident in scope.load().content.sent.incidents.values()] == members
 

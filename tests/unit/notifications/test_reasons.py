@@ -95,8 +95,10 @@ REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
 }
 
 
-def explain(history: FindingHistory, situation: Situation = LISTED, *, has_failed: bool = False) -> str:
-    [(_, reason)] = explain_alerts(history, SentLog(), situation, has_failed=has_failed)
+def explain(
+    history: FindingHistory, situation: Situation = LISTED, *, has_publish_failed: bool = False
+) -> str:
+    [(_, reason)] = explain_alerts(history, SentLog(), situation, has_publish_failed=has_publish_failed)
     return reason
 
 
@@ -107,7 +109,7 @@ def test_reason(finding: TrackedFinding, alert: SentAlert | None, expected: str)
 
 @pytest.mark.parametrize(("fleet", "retry"), [("", "scan"), ("shops", "scan of fleet shops")])
 def test_failed_delivery_names_its_retry(fleet: str, retry: str) -> None:
-    reason = explain(make_history(OPEN), replace(LISTED, fleet=fleet), has_failed=True)
+    reason = explain(make_history(OPEN), replace(LISTED, fleet=fleet), has_publish_failed=True)
     assert reason.startswith("The alert was not delivered: ")
     assert reason.endswith(f"It is retried by the next {retry}.")
 

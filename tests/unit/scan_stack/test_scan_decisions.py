@@ -199,8 +199,10 @@ def respond(
     scan: ScanReport, history: Any = None, *, is_stored: bool = True, **outcome: Any
 ) -> dict[str, Any]:
     report = Mock(document=scan, location=Mock(key="key") if is_stored else None)
-    stored = Mock(report=report, history=Mock(content=history or make_history()), errors=(), failures=())
-    fields = {"errors": [], "failures": [], "sent": [], "lacks_subscriber": False}
+    stored = Mock(
+        report=report, history=Mock(content=history or make_history()), errors=(), unreported_errors=()
+    )
+    fields = {"errors": [], "unreported_errors": [], "sent": [], "lacks_subscriber": False}
     return build_response(stored, Mock(**(fields | outcome)))
 
 
@@ -208,10 +210,10 @@ def respond(
     "fields, outcome",
     {
         "failed scan without a report": (FAILED, {"is_stored": False, "sent": [1]}),
-        "failed scan whose alert is not recorded": (FAILED, {"failures": ["denied"]}),
-        "failed alert": ({}, {"failures": ["denied"]}),
+        "failed scan whose alert is not recorded": (FAILED, {"unreported_errors": ["denied"]}),
+        "failed alert": ({}, {"unreported_errors": ["denied"]}),
         "no output": ({}, {"is_stored": False}),
-        "denied role and failed alert": (ROLE_DENIED, {"failures": ["denied"]}),
+        "denied role and failed alert": (ROLE_DENIED, {"unreported_errors": ["denied"]}),
     },
 )
 def test_invocation_fails(fields: Any, outcome: Any) -> None:

@@ -131,8 +131,8 @@ def _explain_alerts(
         inventory = watched.inventories[fleet]
         if inventory:
             situation = replace(situation, settings=inventory.alert_settings)
-        has_failed = build_stack_path(history.stack_id) in state.unsent_stacks
-        return explain_alerts(history, state.sent, situation, has_failed=has_failed)
+        has_publish_failed = build_stack_path(history.stack_id) in state.unsent_stacks
+        return explain_alerts(history, state.sent, situation, has_publish_failed=has_publish_failed)
     if deployment := watched.deployment:
         control = open_control_store(deployment.clients, deployment.main.outputs.get(CONTROL_OUTPUT))
         situation = replace(situation, settings=control.load_rule_file().alerts)
@@ -143,7 +143,7 @@ def _explain_alerts(
     sent = add_shared_authors(history.sent, account.sent)
     situation = replace(situation, outage_stacks={history.stack_id})
     # The scanner of a listed stack delivers right after each scan.
-    return explain_alerts(history, sent, situation, has_failed=deployment is not None)
+    return explain_alerts(history, sent, situation, has_publish_failed=deployment is not None)
 
 
 def _describe_findings(
