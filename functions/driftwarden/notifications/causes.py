@@ -5,8 +5,8 @@ from __future__ import annotations
 import hashlib
 from dataclasses import dataclass
 from enum import StrEnum
-from functools import lru_cache
-from typing import Final, Literal, NamedTuple, TypeAlias
+from functools import lru_cache, partial
+from typing import Literal, NamedTuple, TypeAlias
 
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import SeverityLevel, StackId
@@ -15,15 +15,13 @@ from driftwarden.findings.model.finding import (
     SCAN_FAILURE_ID,
     SUPPRESSED_STATES,
     ConfirmedValue,
+    FindingState,
     TrackedFinding,
 )
 from driftwarden.findings.model.sent import SentAlert
 from driftwarden.notifications.changes import FindingChanges
 from driftwarden.reports.description import ResourceName
 from driftwarden.reports.document import Notice
-
-ENDED_PROBLEM: Final = "ended"
-"""The `Cause.rule` of a problem that has ended."""
 
 Change: TypeAlias = Literal[
     "new", "changed", "raised", "ended", "transient", "destroyed", "notice", "attributed", "unchanged"
@@ -71,12 +69,10 @@ class Cause(NamedTuple):
     Attributes:
         kind: The `kind` of an alert about it.
         topic: The resource type and top-level property, a tag's key, a notice's kind or a problem's summary.
-        rule: Separates the causes of one topic. It is:
-            - for an open or transient finding, its severity rule, such as `C-TEXT`;
-            - for a failed scan, the class of its error;
-            - for a closed finding, its state, such as `accepted`, with the note on its end if it is over;
-            - for a problem that has ended, `ENDED_PROBLEM`;
-            - for an open problem or a plain notice, "".
+        rule: The `Assessment.rule` of an open or transient finding, such as `C-TEXT`.
+        end: The state of a closed finding.
+        end_note: The note on its end, if it is over. A heading shows one reason, so each needs its own cause.
+        is_ended_problem: It is a problem that has ended, even if subscribers never knew of it.
         is_over: It has ended, and subscribers knew of it. Its level then rates no message.
     """
 
@@ -84,17 +80,15 @@ class Cause(NamedTuple):
     kind: str
     topic: str
     rule: str = ""
+    end: FindingState | None = None
+    end_note: str = ""
+    is_ended_problem: bool = False
     is_over: bool = False
 
     @property
     def rank(self) -> tuple[bool, int]:
         """Sorts the most severe cause first, and those that are over last."""
         return self.is_over, self.level.rank
-
-    @property
-    def is_ended_problem(self) -> bool:
-        """Whether it is a problem that has ended, even if subscribers never knew of it."""
-        return self.rule == ENDED_PROBLEM
 
     @property
     def is_critical(self) -> bool:
@@ -177,37 +171,34 @@ class Update:
 
 
 def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
-    """Return the cause of a finding in its present state.
+    """Return the cause of a finding in its present state. Findings with equal causes share a heading.
 
-    Findings with equal causes share a heading. For a closed finding, `rule` therefore says how it ended.
     `is_transient` means that the value was gone before it was sent, so it keeps its rule and its severity.
     """
-    kind = "drift"
-    rule = finding.assessment.rule
-    is_over = False
-    if is_transient:
-        kind = "ended"
-    elif finding.state in SUPPRESSED_STATES:
-        kind = "accepted"
-        rule = finding.state.value
-    elif not finding.is_open:
-        kind = "ended"
-        is_over = not finding.closure.remains_live
-        rule = finding.state.value
-        if is_over:
-            # The heading shows only the first finding's reason, so different reasons need different causes.
-            rule += finding.closure.end_note
-    elif finding.logical_id == SCAN_FAILURE_ID:
-        kind = "failed"
-    elif finding.is_scan_health:
-        kind = "incomplete"
-
-    if finding.is_scan_health:
-        topic = finding.logical_id
-    else:
+    topic = finding.logical_id
+    if not finding.is_scan_health:
         topic = format_topic(finding.type, finding.path)
+    create = partial(Cause, level=finding.level, topic=topic)
 
-    return _share(Cause(finding.level, kind, topic, rule, is_over))
+    if is_transient:
+        cause = create(kind="ended", rule=finding.assessment.rule)
+    elif finding.is_open:
+        cause = create(kind=_get_open_kind(finding), rule=finding.assessment.rule)
+    elif finding.state in SUPPRESSED_STATES:
+        cause = create(kind="accepted", end=finding.state)
+    elif finding.closure.remains_live:
+        cause = create(kind="ended", end=finding.state)
+    else:
+        cause = create(kind="ended", end=finding.state, end_note=finding.closure.end_note, is_over=True)
+    return _share(cause)
+
+
+def _get_open_kind(finding: TrackedFinding) -> str:
+    if finding.logical_id == SCAN_FAILURE_ID:
+        return "failed"
+    if finding.is_scan_health:
+        return "incomplete"
+    return "drift"
 
 
 @lru_cache(maxsize=1024)

@@ -22,7 +22,6 @@ from driftwarden.findings.model.finding import COVERAGE_GAP_ID, ConfirmedValue, 
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentAlert
 from driftwarden.notifications.causes import (
-    ENDED_PROBLEM,
     Cause,
     Hold,
     Route,
@@ -133,9 +132,9 @@ def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Updat
         # A sink that works again has received what it missed.
         create = partial(create, sent_alert=sent_alert, needs_no_message=problem.kind == "undelivered")
         if not is_known:
-            yield create(change="transient", cause=cause._replace(rule=ENDED_PROBLEM))
+            yield create(change="transient", cause=cause._replace(is_ended_problem=True))
         elif was_open:
-            yield create(change="ended", cause=cause._replace(rule=ENDED_PROBLEM, is_over=True))
+            yield create(change="ended", cause=cause._replace(is_ended_problem=True, is_over=True))
     elif is_known and was_open:
         yield create(change="unchanged", cause=cause, sent_alert=sent)
     else:

@@ -16,7 +16,7 @@ from driftwarden.findings.model.finding import SUPPRESSED_STATES, FindingState, 
 from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.alert.model import AlertDocument
-from driftwarden.notifications.causes import ENDED_PROBLEM, Cause, Route, Update
+from driftwarden.notifications.causes import Cause, Route, Update
 from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.notifications.grouping import Message
 from driftwarden.reports.document import Notice, ScanFailure, ScanReport
@@ -52,7 +52,7 @@ RESOLVED = replace(OPEN, state=FindingState.RESOLVED)
 ACCEPTED = replace(OPEN, state=FindingState.ACCEPTED)
 NEW = make_update()
 ENDED = make_update("ended", DRIFT._replace(kind="ended", is_over=True))
-ACCEPTANCE = make_update("ended", DRIFT._replace(kind="accepted", rule="accepted"))
+ACCEPTANCE = make_update("ended", DRIFT._replace(kind="accepted", end=FindingState.ACCEPTED))
 FLEET = Cause(HIGH, "fleet", "a region is denied")
 PROBLEM = make_update(cause=FLEET, stack=None, item=make_problem())
 STACK_NOTICE = make_update("notice", Cause(HIGH, "notice", "coverageLost"), item=NOTICE)
@@ -76,7 +76,7 @@ def build(
     def load_history(_: StackId) -> Mock:
         if findings is None:
             raise PublishError("Denied.")
-        return Mock(spec=["record"], facts=history)
+        return Mock(spec=["content"], content=history)
 
     context = SenderContext(
         clients=Mock(),
@@ -174,7 +174,7 @@ def list_labels(alert: AlertDocument) -> list[str]:
             replace(
                 PROBLEM,
                 change="ended",
-                cause=FLEET._replace(kind="ended", rule=ENDED_PROBLEM, is_over=True),
+                cause=FLEET._replace(kind="ended", is_ended_problem=True, is_over=True),
                 item=make_problem(ended_at=NOW),
             ),
             [],

@@ -47,7 +47,7 @@ def get_subject_tag(outline: Outline) -> str:
     kind = get_kind(outline)
     if kind == "resolved":
         return "ended"
-    states = {update.cause.rule for update in outline.updates if update.cause.kind == "accepted"}
+    states = {update.cause.end for update in outline.updates if update.cause.kind == "accepted"}
     if kind == "accepted" and states == {FindingState.IGNORED}:
         return FindingState.IGNORED.value
     return kind

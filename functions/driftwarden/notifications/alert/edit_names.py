@@ -80,13 +80,13 @@ def _list_shown_findings(document: AlertDocument) -> set[tuple[str, bool]]:
 
 def _identify_edit(update: Update, name: EditName) -> tuple[object, ...]:
     cause = update.cause
-    return update.stack, name.resource.logical_id, cause.level, cause.kind, cause.rule
+    return update.stack, name.resource.logical_id, cause.level, cause.kind, cause.rule, cause.end
 
 
 def _describe_title(update: Update, summaries: Sequence[str]) -> str:
     title = summarize_edit(summaries)
     if update.change == "transient":
         return describe_end(title)
-    if update.cause.kind in ("accepted", "ended"):
-        return f"{update.cause.rule}: {title}"  # The rule of such a cause is the finding's state.
+    if update.cause.end:
+        return f"{update.cause.end}: {title}"
     return title

@@ -81,7 +81,7 @@ def format_cause(cause: Cause) -> str:
     topic = shorten_middle(_TOPICS.get(cause.topic, cause.topic.removeprefix("AWS::")), _TOPIC_LENGTH)
     if cause.is_ended_problem:
         return describe_end(topic)
-    suffixes = {"accepted": f" {cause.rule}", "ended": " ended", "notice": " notice"}
+    suffixes = {"accepted": f" {cause.end}", "ended": " ended", "notice": " notice"}
     return topic + suffixes.get(cause.kind, "")
 
 
