@@ -30,7 +30,7 @@ from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.sinks.sns import has_owner_topic
-from driftwarden.notifications.situation import Situation
+from driftwarden.notifications.situation import LoadedFacts, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import RULE_FILE_FACTS, build_fleet_key, build_stack_path
@@ -60,12 +60,8 @@ class FleetSender:
         page = bucket.get_location(build_fleet_key(inventory.fleet, "latest.html"))
         self._context = replace(context, page=page)
         self.routes = tuple(context.topics)
-        self.situation = Situation(
-            now=now,
-            fleet=inventory.fleet,
-            routes=self.routes,
-            settings=inventory.alert_settings,
-        )
+        situation = Situation.for_fleet(inventory.fleet, now, is_run=True)
+        self.situation = replace(situation, routes=self.routes, settings=inventory.alert_settings)
         has_topic = partial(
             has_owner_topic, context.clients, environment.alerts_topic_arn, context.owner_prefix
         )
@@ -73,7 +69,8 @@ class FleetSender:
 
     def send_rule_changes(self, run_started: str = "") -> None:
         """Deliver the notices of all rule files. A run also ends their earlier incidents."""
-        situation = replace(self.situation, fleet="", is_run=bool(run_started), run_started=run_started)
+        situation = Situation.for_shared_facts(self.situation.now, is_run=bool(run_started))
+        situation = replace(situation, settings=self.situation.settings, run_started=run_started)
 
         def send(key: str) -> None:
             # The scan that next reads the file replaces a corrupt object.
@@ -122,10 +119,8 @@ class FleetSender:
             finish: Changes the state further. It also gets the stacks whose alerts failed.
         """
         stored_state = self._adopt_incidents(stored_state)
-        loaded: set[StackId | None] = set(self.stacks.health)
-        if situation.is_run:
-            loaded.add(None)  # The fleet's own facts.
-        situation = replace(situation, loaded_stacks=loaded, outage_stacks=self._outage_stacks)
+        loaded = LoadedFacts(set(self.stacks.health), has_own=situation.is_run)
+        situation = replace(situation, loaded=loaded, outage_stacks=self._outage_stacks)
         outcome = self._report(deliver(stored_state, updates, situation, self._context))
         failed = outcome.unsent | self.stacks.unreadable
         waiting = {update.stack for update in outcome.held if update.stack and update.hold is Hold.SAME_CAUSE}

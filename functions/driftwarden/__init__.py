@@ -1,4 +1,4 @@
-"""Driftwarden detects drift between live AWS resources and cdkd state."""
+"""Driftwarden finds and reverts edits of the AWS resources that CloudFormation or cdkd deployed."""
 
 from __future__ import annotations
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -9,10 +10,11 @@ from typing import Any
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
 from driftwarden.core.exit_codes import CLEAN
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.timestamps import format_timestamp, shift_timestamp
 from driftwarden.findings.health.outage import OutageTracker, StackHealth
 from driftwarden.findings.model.facts import AccountFacts
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.findings.storage.store import StoredFacts, locate_account_facts
 from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
 from driftwarden.notifications.context import SenderContext
@@ -74,7 +76,8 @@ def _deliver_directly(
     """Deliver the changes of the rule files, then the stack's alerts, and then the account's outages."""
     event = context.event
     history = scan.history
-    situation = Situation(now=format_timestamp(datetime.now(UTC)), is_run=event.is_full_listed_scan)
+    now = format_timestamp(datetime.now(UTC))
+    situation = Situation.for_listed_stack(history.content.stack_id, now, is_run=event.is_full_listed_scan)
     if event.is_manual:
         situation = replace(situation, manual_stacks={history.content.stack_id})
 
@@ -87,13 +90,9 @@ def _deliver_directly(
     # The scanner's role may write reports, but not read them. An alert that an earlier scan could not send
     # therefore takes its values from this scan's report.
     sender = context.environment.create_sender(event, event.stack, lambda _: history, lambda _: scan.report)
-    # The scanners of all listed stacks share a rule file, and start at about the same time. One must not end
-    # the incident that another has just opened.
-    run_started = datetime.now(UTC) - timedelta(minutes=(event.scan_interval_minutes or 60) / 2)
-    shared_run = replace(situation, run_started=format_timestamp(run_started))
-    shared_outcomes: list[DeliveryOutcome[Any]] = [
-        deliver_shared(file.stored, shared_run, sender) for file in rule_files if file.stored
-    ]
+    shared_outcomes: list[DeliveryOutcome[Any]] = _deliver_rule_changes(
+        context, rule_files, situation, sender
+    )
     account = None
     account_error = None
     if not event.fleet:
@@ -103,13 +102,13 @@ def _deliver_directly(
         situation = replace(situation, outage_stacks={history.content.stack_id})
     if situation.settings.every_scan and situation.is_run and scan.report.document.exit_status != CLEAN:
         situation = replace(situation, scan_result=describe_scan_result(history.content, situation.now))
-    updates = list_updates(history.content, situation.now, history.record.owner, sender.topics)
+    updates = list_updates(history.content, situation.now, history.content.owner, sender.topics)
     outcome = deliver(history, updates, situation, replace(sender, page=scan.report.location), account)
 
     if account_error:
         outcome.errors.append(log_error(account_error))
     elif account:
-        # Last, because another scanner could fill the account's facts with messages that delay the stack's own.
+        # Last, because another scanner could fill these facts with messages that delay the stack's own.
         account_sender = replace(sender, name=context.stack.account)
         shared_outcomes += _deliver_account(account, situation.now, account_sender)
     report_missing_subscriber([*shared_outcomes, outcome], context.environment.deployment)
@@ -120,6 +119,20 @@ def _deliver_directly(
         outcome.errors.extend(shared.errors)
         outcome.unreported_errors.extend(shared.unreported_errors)
     return outcome
+
+
+def _deliver_rule_changes(
+    context: ScanContext, rule_files: Sequence[RecordedRules], scan: Situation, sender: SenderContext
+) -> list[DeliveryOutcome[RuleFileFacts]]:
+    """Deliver the changes of each rule file, with the time and the settings of the stack's `scan`."""
+    # The scanners of all listed stacks share a rule file, and start at about the same time. One must not end
+    # the incident that another has just opened.
+    half_interval = timedelta(minutes=(context.event.scan_interval_minutes or 60) / 2)
+    situation = Situation.for_shared_facts(scan.now, is_run=scan.is_run)
+    situation = replace(
+        situation, settings=scan.settings, run_started=shift_timestamp(scan.now, -half_interval)
+    )
+    return [deliver_shared(file.stored, situation, sender) for file in rule_files if file.stored]
 
 
 def _store_outages(
@@ -144,7 +157,7 @@ def _deliver_account(
     account: StoredFacts[AccountFacts], now: str, sender: SenderContext
 ) -> list[DeliveryOutcome[AccountFacts]]:
     """Deliver what is due in the shared facts, and return the outcome of each delivery."""
-    situation = Situation(now=now)
+    situation = Situation.for_shared_facts(now, is_run=True)
     first = deliver_shared(account, situation, sender)
     if first.errors or not first.sent:
         return [first]

@@ -18,7 +18,6 @@ from typing import TypeVar
 
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.facts import AccountFacts, Facts
-from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import Incident
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.causes import Route, Update
@@ -31,7 +30,7 @@ from driftwarden.notifications.outcome import DeliveryOutcome, ErrorLog
 from driftwarden.notifications.policy import DeliveryPlan, decide
 from driftwarden.notifications.publisher import Publisher
 from driftwarden.notifications.saving import DeliverySaver
-from driftwarden.notifications.situation import Situation
+from driftwarden.notifications.situation import LoadedFacts, SenderKind, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -69,7 +68,7 @@ def deliver(
     Args:
         sender_facts: The sender's own facts. If `claim_facts` has reserved them, they are released.
         updates: How its own facts, and those of a fleet's stacks, differ from their last alerts.
-        situation: See `decide`. `routes` and `is_saved` are set here. Only a fleet sets `loaded_stacks`.
+        situation: See `decide`. `routes`, `is_saved` and `retries_urgent` are set here.
         context: The topics, and the loaders of what the messages are about.
         account: The facts that a listed stack shares with others.
     """
@@ -97,7 +96,7 @@ def deliver(
 
     decision, unqueued_stacks = _queue_deferred(stored.bucket, decision, errors)
 
-    saver = DeliverySaver(stored, decision, published, errors)
+    saver = DeliverySaver(situation.sender, stored, decision, published, errors)
     if account:
         saver.save_shared_authors(account, now)
     unsaved_stacks = saver.save_histories(context, unsaved_incidents)
@@ -147,14 +146,10 @@ def _complete_situation(
     incidents = sender_facts.content.sent.incidents.values()
     is_pending = any(member.is_pending for incident in incidents for member in incident.members)
     situation = replace(situation, routes=context.topics, retries_urgent=is_pending and context.has_pager())
-    if not sender_facts.is_saved:
-        # A fleet that cannot store its own facts still has the stored histories, but not its incidents.
-        return replace(situation, is_saved=bool(situation.fleet), loaded_stacks=())
-    if situation.fleet:
+    if sender_facts.is_saved:
         return situation
-    if isinstance(sender_facts.content, FindingHistory):
-        return replace(situation, loaded_stacks={sender_facts.content.stack_id})
-    return replace(situation, loaded_stacks={None})
+    # A fleet that cannot store its own facts still has the stored histories, but not its incidents.
+    return replace(situation, is_saved=situation.sender is SenderKind.FLEET, loaded=LoadedFacts())
 
 
 def _queue_updates(bucket: ReportBucket, updates: Sequence[Update]) -> None:

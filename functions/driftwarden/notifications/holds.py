@@ -29,7 +29,6 @@ class HoldRules:
     def __init__(self, sent: SentLog, situation: Situation) -> None:
         self._sent = sent
         self._situation = situation
-        self._is_between_runs = bool(situation.fleet) and not situation.is_run
         recent = [at for at in sent.notice_times if not has_elapsed(at, situation.now, NOTICE_WINDOW)]
         self._has_too_many_notices = len(recent) >= _NOTICE_MESSAGES
 
@@ -56,7 +55,7 @@ class HoldRules:
         is_shared_notice = update.change == "notice" and update.stack is None
         if is_shared_notice and self._has_too_many_notices and update.route is not Route.URGENT:
             return Hold.TOO_MANY
-        if self._is_between_runs:
+        if situation.is_between_runs:
             return self._find_hold_between_runs(update)
         return None
 

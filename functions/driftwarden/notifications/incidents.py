@@ -7,7 +7,7 @@ opens no other incident.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -15,8 +15,11 @@ from driftwarden.core.model import StackId
 from driftwarden.findings.model.sent import Incident, IncidentMember
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import UNGROUPED, Grouping, Message
+from driftwarden.notifications.situation import LoadedFacts
 from driftwarden.reports.storage.keys import build_stack_path, encode_segment
 
+_NO_STACK: Final = ""
+"""The `IncidentMember.stack` of a fact of a fleet, an account or a rule file."""
 _MAX_LABEL_LENGTH: Final = 100
 """With the deployment's name and the hash, an alarm name stays within CloudWatch's 255 characters."""
 
@@ -24,7 +27,7 @@ _MAX_LABEL_LENGTH: Final = 100
 def split_repeated_messages(
     updates: Sequence[Update],
     incidents: Mapping[str, Incident],
-    loaded_stacks: Collection[StackId | None],
+    loaded: LoadedFacts,
     *,
     retries_urgent: bool,
 ) -> tuple[list[Message], list[Update]]:
@@ -33,7 +36,7 @@ def split_repeated_messages(
     Args:
         updates: All updates for the urgent topic.
         incidents: The sender's open incidents, by name.
-        loaded_stacks: The stacks whose facts are all among the updates. None stands for the fleet or account.
+        loaded: The objects whose facts are all among the updates.
         retries_urgent: The urgent topic now has a subscriber, so pending members are sent again.
     """
     index = _IncidentIndex(incidents)
@@ -43,7 +46,7 @@ def split_repeated_messages(
         if update.change == "unchanged":
             is_retry = retries_urgent and index.is_pending(update)
             # An incident is missing when its stack returns to the fleet, or the fleet's facts were lost.
-            has_lost_incident = update.stack in loaded_stacks and index.is_incident_missing(update)
+            has_lost_incident = loaded.includes(update) and index.is_incident_missing(update)
             if is_retry or has_lost_incident:
                 repeated.setdefault(update.sent_alert.incident, []).append(replace(update, change="new"))
         elif name := index.find_by_value(update):
@@ -118,7 +121,7 @@ def build_incident(message: Message, now: str, *, is_pending: bool) -> Incident:
 def find_ended_members(
     incidents: Mapping[str, Incident],
     updates: Sequence[Update],
-    loaded_stacks: Collection[StackId | None],
+    loaded: LoadedFacts,
     run_started: str,
 ) -> dict[str, list[IncidentMember]]:
     """Return the members that no longer keep their incident open, by its name.
@@ -126,10 +129,12 @@ def find_ended_members(
     Args:
         incidents: The sender's open incidents.
         updates: All updates for the urgent topic.
-        loaded_stacks: The stacks whose facts are all among the updates. Only their members can end.
+        loaded: The objects whose facts are all among the updates. Only their members can end.
         run_started: When this run started; "" after an event.
     """
-    known = {_get_path(stack) for stack in loaded_stacks}
+    known = set(map(build_stack_path, loaded.stacks))
+    if loaded.has_own:
+        known.add(_NO_STACK)
     current = {(_get_path(update.stack), update.id): update for update in updates}
     ended: dict[str, list[IncidentMember]] = {}
     for name, incident in incidents.items():
@@ -180,5 +185,5 @@ def _set_name(message: Message, name: str) -> Message:
 
 def _get_path(stack: StackId | None) -> str:
     if stack is None:
-        return ""
+        return _NO_STACK
     return build_stack_path(stack)

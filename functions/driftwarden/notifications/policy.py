@@ -20,7 +20,7 @@ from driftwarden.notifications.causes import Hold, Route, Silence, Update
 from driftwarden.notifications.grouping import Message, group_updates
 from driftwarden.notifications.holds import HoldRules
 from driftwarden.notifications.incidents import find_ended_members, name_incident, split_repeated_messages
-from driftwarden.notifications.situation import Situation
+from driftwarden.notifications.situation import SenderKind, Situation
 from driftwarden.notifications.timing import Timing, TimingRule, mark_deferred
 
 _ALL_OWNERS: Final = ""
@@ -109,7 +109,7 @@ def decide(updates: Iterable[Update], sent: SentLog, situation: Situation) -> De
     """
     divided = _divide_updates(updates, situation)
     repeated_messages, urgent_news = split_repeated_messages(
-        divided.urgent, sent.incidents, situation.loaded_stacks, retries_urgent=situation.retries_urgent
+        divided.urgent, sent.incidents, situation.loaded, retries_urgent=situation.retries_urgent
     )
     news = _SortedNews([*divided.news, *urgent_news], sent, situation)
     due = news.due
@@ -161,12 +161,12 @@ def _find_ended_members(
     run_started = ""
     if situation.is_run:
         run_started = situation.run_started or situation.now
-    return find_ended_members(sent.incidents, urgent, situation.loaded_stacks, run_started)
+    return find_ended_members(sent.incidents, urgent, situation.loaded, run_started)
 
 
 def _build_reminders(unchanged: Sequence[Update], situation: Situation) -> Iterator[Message]:
     """Yield a message for each route and owner with what `every_scan` repeats. A fleet does so in a run."""
-    if situation.fleet and not situation.is_run:
+    if situation.is_between_runs:
         return
     by_owner = group_by(filter(situation.is_repeated, unchanged), lambda update: update.owner)
     for owner, updates in sorted(by_owner.items()):
@@ -191,7 +191,7 @@ def _build_messages(
     for route in (Route.CHAT, Route.TOPIC):
         news = by_route.get(route, [])
         own_reminders = [reminder for reminder in reminders if reminder.route is route]
-        if not situation.fleet and own_reminders:
+        if situation.sender is not SenderKind.FLEET and own_reminders:
             yield from _join_reminder(route, news, own_reminders[0])
             continue
         by_owner = {_ALL_OWNERS: news}

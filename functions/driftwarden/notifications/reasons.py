@@ -11,7 +11,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST, SentAlert, SentLog
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import decide
-from driftwarden.notifications.situation import Situation
+from driftwarden.notifications.situation import SenderKind, Situation
 from driftwarden.notifications.updates import list_updates
 
 _NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
@@ -86,7 +86,7 @@ def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[
 
 def _explain_due(hold: Hold | None, situation: Situation, has_publish_failed: bool) -> str:
     when = "the next scan"
-    if situation.fleet:
+    if situation.sender is SenderKind.FLEET:
         when = f"the next scan of fleet {situation.fleet}"
     if hold:
         return f"The alert waits, because {hold}."

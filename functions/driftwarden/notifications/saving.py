@@ -19,7 +19,6 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.facts import AccountFacts, Facts, build_delivery_problem
-from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import Incident, IncidentMember, SentLog
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.causes import Hold, Route, Update, compute_id
@@ -32,6 +31,7 @@ from driftwarden.notifications.outcome import ErrorLog
 from driftwarden.notifications.policy import DeliveryPlan
 from driftwarden.notifications.publisher import ChatResult, Published
 from driftwarden.notifications.recording import record_ended_members, record_updates
+from driftwarden.notifications.situation import SenderKind
 
 F = TypeVar("F", bound=Facts)
 
@@ -73,8 +73,14 @@ class DeliverySaver(Generic[F]):
     """Saves the updates that were published, or that needed no message."""
 
     def __init__(
-        self, sender_facts: StoredFacts[F], decision: DeliveryPlan, published: Published, errors: ErrorLog
+        self,
+        sender: SenderKind,
+        sender_facts: StoredFacts[F],
+        decision: DeliveryPlan,
+        published: Published,
+        errors: ErrorLog,
     ) -> None:
+        self._sender = sender
         self._sender_facts = sender_facts
         self._silent = [*decision.silent, *decision.deferred]
         self._published = published
@@ -82,9 +88,7 @@ class DeliverySaver(Generic[F]):
 
         sent = [*published.messages, *published.chat.messages]
         self._failed = [message for message in decision.messages if message not in sent]
-        self._own_updates, self._updates_by_stack = _group_by_stack(
-            sender_facts.content, decision, sent, self._failed
-        )
+        self._own_updates, self._updates_by_stack = _group_by_stack(sender, decision, sent, self._failed)
 
     def list_unpublished_stacks(self) -> set[StackId]:
         """Return the stacks that have an alert or an urgent message that could not be published."""
@@ -150,7 +154,7 @@ class DeliverySaver(Generic[F]):
 
         messages = self._published.messages
         levels: Collection[SeverityLevel] = (*OWN_LEVELS, *SHARED_LEVELS)
-        if isinstance(stored.content, FindingHistory):
+        if self._sender is SenderKind.LISTED_STACK:
             levels = OWN_LEVELS
 
         def change(facts: F) -> F:
@@ -169,15 +173,14 @@ class DeliverySaver(Generic[F]):
 
 
 def _group_by_stack(
-    sender_facts: Facts, decision: DeliveryPlan, sent: Sequence[Message], failed: Sequence[Message]
+    sender: SenderKind, decision: DeliveryPlan, sent: Sequence[Message], failed: Sequence[Message]
 ) -> tuple[_FactUpdates, dict[StackId, _FactUpdates]]:
     """Return the updates of the sender's own facts, and those of each stack of a fleet."""
-    is_listed_stack = isinstance(sender_facts, FindingHistory)
     own = _FactUpdates()
     by_stack: dict[StackId, _FactUpdates] = defaultdict(_FactUpdates)
 
     def select(update: Update) -> _FactUpdates:
-        if is_listed_stack or update.stack is None:
+        if sender is SenderKind.LISTED_STACK or update.stack is None:
             return own
         return by_stack[update.stack]
 

@@ -4,18 +4,50 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import NamedTuple, Self
 
 from driftwarden.core.model import StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.notifications.causes import Route, Update
 
 
+class SenderKind(Enum):
+    """Whose facts a delivery sends, and where it stores what it has sent."""
+
+    LISTED_STACK = auto()
+    """One stack's history. A fleet's scanner also sends this way if it could not store the history."""
+    FLEET = auto()
+    """A fleet's own facts, and the histories of its stacks."""
+    SHARED_FACTS = auto()
+    """The facts of a rule file or an account, which many scanners share."""
+
+
+class LoadedFacts(NamedTuple):
+    """The stored objects whose facts are all among a delivery's updates. Only their incidents can end.
+
+    Attributes:
+        stacks: The stacks whose histories are among them.
+        has_own: So are the sender's facts that belong to no stack, such as a fleet's denied region.
+    """
+
+    stacks: Collection[StackId] = ()
+    has_own: bool = False
+
+    def includes(self, update: Update) -> bool:
+        """Return whether an update comes from one of these objects."""
+        if update.stack is None:
+            return self.has_own
+        return update.stack in self.stacks
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Situation:
-    """What `decide` needs besides the updates. A listed stack is a fleet of one, without a name.
+    """What `decide` needs besides the updates. Start with one of the three class methods.
 
     Attributes:
         now: Current time (ISO 8601).
+        fleet: The name of a fleet that sends.
         is_run: All stacks were considered. False after an event, which concerns only some.
         routes: The routes that exist.
         settings: Those of the rule file.
@@ -26,12 +58,11 @@ class Situation:
         outage_stacks: The stacks whose shared faults a stored outage announces, so that they need no alert.
         scan_result: Is sent if the topic gets nothing else (see `describe_scan_result`).
         is_saved: False if the facts could not be stored.
-        loaded_stacks: The stacks whose stored facts are all among the updates. None stands for the facts
-            of the fleet or account. An incident can end only for these.
         run_started: When a fleet's run started, if that is earlier than `now`.
         retries_urgent: An urgent message is pending, and the urgent topic now has a confirmed subscriber.
     """
 
+    sender: SenderKind
     now: str
     fleet: str = ""
     is_run: bool = True
@@ -44,9 +75,29 @@ class Situation:
     outage_stacks: Collection[StackId] = ()
     scan_result: Update | None = None
     is_saved: bool = True
-    loaded_stacks: Collection[StackId | None] = ()
+    loaded: LoadedFacts = field(default_factory=LoadedFacts)
     run_started: str = ""
     retries_urgent: bool = False
+
+    @classmethod
+    def for_listed_stack(cls, stack: StackId, now: str, *, is_run: bool) -> Self:
+        """Return the situation after a scan of a listed stack. `is_run` is False if it was partial."""
+        return cls(sender=SenderKind.LISTED_STACK, now=now, is_run=is_run, loaded=LoadedFacts({stack}))
+
+    @classmethod
+    def for_fleet(cls, name: str, now: str, *, is_run: bool) -> Self:
+        """Return the situation of a fleet that has not loaded any facts yet."""
+        return cls(sender=SenderKind.FLEET, now=now, is_run=is_run, fleet=name)
+
+    @classmethod
+    def for_shared_facts(cls, now: str, *, is_run: bool) -> Self:
+        """Return the situation for the facts of a rule file or an account."""
+        return cls(sender=SenderKind.SHARED_FACTS, now=now, is_run=is_run, loaded=LoadedFacts(has_own=True))
+
+    @property
+    def is_between_runs(self) -> bool:
+        """Whether a fleet sends after a scan of only some stacks, such as one for a change event."""
+        return self.sender is SenderKind.FLEET and not self.is_run
 
     def alerts_every_scan(self, update: Update) -> bool:
         """Return whether the rule file sets `every_scan`, and that applies to an update."""

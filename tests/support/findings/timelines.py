@@ -100,7 +100,7 @@ class ScanTimeline:
     def apply(self, document: ScanReport, *, alert_fails: bool = False) -> ScanAlert:
         evidence, now = ScanEvidence(document, assume_ends(document, self.history)), document.finished_at
         history = apply_scan(self.history, evidence)
-        situation = Situation(now=now, is_run=not document.is_partial)
+        situation = Situation.for_listed_stack(history.stack_id, now, is_run=not document.is_partial)
         if self.is_manual and not document.is_partial:
             situation = replace(situation, manual_stacks={history.stack_id})
         decision = decide(list_updates(history, now), history.sent, situation)

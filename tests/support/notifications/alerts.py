@@ -90,7 +90,8 @@ def build_first_alert(
     )
     history = apply_scan(empty, ScanEvidence(document))
     now = document.finished_at
-    (message,) = decide(list_updates(history, now), history.sent, Situation(now=now)).messages
+    situation = Situation.for_listed_stack(history.stack_id, now, is_run=True)
+    (message,) = decide(list_updates(history, now), history.sent, situation).messages
     alert = render_alert(
         build_stack_document(history, message, StoredReport(document, location, storage_error))
     )

@@ -17,6 +17,7 @@ from driftwarden.findings.model.parts import (
 )
 from driftwarden.findings.model.sent import SentAlert, SentLog
 from driftwarden.notifications.causes import Cause, Change, Update
+from driftwarden.notifications.situation import Situation
 from driftwarden.reports.document import Notice
 
 CRITICAL: Final = SeverityLevel.CRITICAL
@@ -40,6 +41,10 @@ def ago(**duration: float) -> str:
 
 NOW: Final = ago()
 EARLIER: Final = ago(hours=1)
+
+LISTED: Final = Situation.for_listed_stack(A, NOW, is_run=True)
+FLEET_RUN: Final = Situation.for_fleet("shops", NOW, is_run=True)
+SHARED: Final = Situation.for_shared_facts(NOW, is_run=True)
 
 
 def make_finding(

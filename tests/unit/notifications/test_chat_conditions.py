@@ -21,6 +21,7 @@ from tests.support.notifications.builders import (
     DESTROYED,
     HIGH,
     ID,
+    LISTED,
     NOTICE,
     NOW,
     ago,
@@ -32,8 +33,8 @@ from tests.support.notifications.builders import (
 )
 from tests.support.notifications.memory_sender import MemorySender
 
-LISTED: Final = Situation(now=NOW, routes=(Route.CHAT, Route.TOPIC))
-EVERY_SCAN: Final = replace(LISTED, settings=AlertSettings(every_scan=True))
+WITH_CHAT: Final = replace(LISTED, routes=(Route.CHAT, Route.TOPIC))
+EVERY_SCAN: Final = replace(WITH_CHAT, settings=AlertSettings(every_scan=True))
 IN_CHAT: Final = make_update(route=Route.CHAT)
 OPEN: Final = make_update("unchanged", sent_alert=make_sent(at=ago(days=2)))
 NOTICE_ID: Final = get_notice_id(NOTICE)
@@ -56,7 +57,7 @@ def test_chat_skips_only_old_notices(on_topic: dict[str, SentAlert], now: str, c
 
 
 DECISIONS: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
-    "turned off": ([IN_CHAT], SentLog(), Situation(now=NOW), "silent"),
+    "turned off": ([IN_CHAT], SentLog(), LISTED, "silent"),
     "reminder": ([OPEN], SentLog(), EVERY_SCAN, "chat unchanged, topic unchanged"),
     "news replaces only its own reminder": (
         [IN_CHAT, OPEN, replace(OPEN, id="other")],
@@ -95,7 +96,7 @@ def test_recorded_fields(updates: list[Update], failing: tuple[str, ...], expect
     sender = MemorySender(Route.CHAT)
     sender.failing = failing
     facts = deliver(
-        sender.store(make_history(make_finding(HIGH))), updates, LISTED, sender.context
+        sender.store(make_history(make_finding(HIGH))), updates, WITH_CHAT, sender.context
     ).sender_facts.content
     names = [name for name in ("alerts", "chat", "known_authors") if getattr(facts.sent, name)]
     assert " ".join(names + ["problem"] * len(facts.problems)) == expected
@@ -109,6 +110,6 @@ def test_topic_needs_a_subscriber_without_chat() -> None:
     sender = MemorySender()
     sender.unsubscribed = ("topic",)
     stored = sender.store(AccountFacts(problems=[make_problem()]))
-    outcome = deliver(stored, list_updates(stored.content, NOW), LISTED, sender.context)
+    outcome = deliver(stored, list_updates(stored.content, NOW), WITH_CHAT, sender.context)
     assert outcome.lacks_subscriber
     assert not outcome.unsent

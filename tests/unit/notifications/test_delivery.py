@@ -17,13 +17,15 @@ from driftwarden.notifications.causes import Change, Hold, Route, Update
 from driftwarden.notifications.claims import claim_facts
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.policy import decide
-from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import has_due_topic_updates, list_updates
 from tests.support.notifications.builders import (
     EARLIER,
+    FLEET_RUN,
     HIGH,
     ID,
+    LISTED,
     NOW,
+    SHARED,
     TAG,
     A,
     ago,
@@ -35,8 +37,6 @@ from tests.support.notifications.builders import (
 )
 from tests.support.notifications.memory_sender import MemorySender
 
-FLEET: Final = Situation(now=NOW, fleet="shops")
-LISTED: Final = Situation(now=NOW)
 CLAIMED: Final = SentLog(claimed_at=ago(minutes=1))
 
 
@@ -66,7 +66,7 @@ def test_record_that_cannot_be_stored_needs_no_claim(is_saved: bool, failing: tu
 
 
 @pytest.mark.parametrize(
-    ("record", "messages", "writes"),
+    ("facts", "messages", "writes"),
     [
         pytest.param(AccountFacts(), 0, 0, id="nothing due"),
         pytest.param(AccountFacts(problems=[make_problem()]), 1, 2, id="message"),
@@ -78,7 +78,7 @@ def test_record_that_cannot_be_stored_needs_no_claim(is_saved: bool, failing: tu
 )
 def test_shared_record(facts: AccountFacts, messages: int, writes: int) -> None:
     sender = MemorySender()
-    deliver_shared(sender.store(facts), LISTED, sender.context)
+    deliver_shared(sender.store(facts), SHARED, sender.context)
     assert len(sender.published) == messages
     assert sender.bucket.put.call_count == writes
 
@@ -87,11 +87,11 @@ def test_shared_record(facts: AccountFacts, messages: int, writes: int) -> None:
     ("failing", "unsubscribed", "expected"),
     [
         ((), (), "sent"),
-        (("topic",), (), "unsent failures due"),
+        (("topic",), (), "unsent unreported_errors due"),
         ((), ("topic",), "sent"),
         (("chat",), ("topic",), "unsent lacks_subscriber due"),
-        (("findings/",), (), "sent unsent failures due"),
-        (("scope",), (), "sent failures"),
+        (("findings/",), (), "sent unsent unreported_errors due"),
+        (("scope",), (), "sent unreported_errors"),
     ],
 )
 def test_outcome(failing: tuple[str, ...], unsubscribed: tuple[str, ...], expected: str) -> None:
@@ -101,9 +101,9 @@ def test_outcome(failing: tuple[str, ...], unsubscribed: tuple[str, ...], expect
     history = sender.store(make_history(make_finding(HIGH)))
 
     updates = list_updates(history.content, NOW, routes=sender.context.topics)
-    outcome = deliver(sender.store(AccountFacts()), updates, FLEET, sender.context)
+    outcome = deliver(sender.store(AccountFacts()), updates, FLEET_RUN, sender.context)
 
-    words = [name for name in ("unsent", "failures", "lacks_subscriber") if getattr(outcome, name)]
+    words = [name for name in ("unsent", "unreported_errors", "lacks_subscriber") if getattr(outcome, name)]
     if any(message.route is Route.TOPIC for message in outcome.sent):
         words.insert(0, "sent")
     if has_due_topic_updates(history.load().content):
@@ -111,20 +111,23 @@ def test_outcome(failing: tuple[str, ...], unsubscribed: tuple[str, ...], expect
     assert " ".join(words) == expected
 
 
-@pytest.mark.parametrize(
-    ("situation", "is_saved", "messages"), [(LISTED, True, 1), (LISTED, False, 0), (FLEET, False, 1)]
-)
-def test_end_is_sent_only_from_a_stored_history(situation: Situation, is_saved: bool, messages: int) -> None:
+@pytest.mark.parametrize("is_saved", [True, False])
+def test_end_is_sent_only_from_a_stored_history(is_saved: bool) -> None:
     sender = MemorySender()
     history = make_history(make_finding(HIGH, state=FindingState.RESOLVED), alert=make_sent())
-    deliver(
-        replace(sender.store(history), is_saved=is_saved),
-        list_updates(history, NOW),
-        situation,
-        sender.context,
-    )
-    assert len(sender.published) == messages
+    stored = replace(sender.store(history), is_saved=is_saved)
+    deliver(stored, list_updates(history, NOW), LISTED, sender.context)
+    assert len(sender.published) == int(is_saved)
     assert sender.bucket.put.call_count == int(is_saved)
+
+
+def test_fleet_that_cannot_store_its_own_facts_still_sends_the_end_in_a_history() -> None:
+    sender = MemorySender()
+    stored = sender.store(make_history(make_finding(HIGH, state=FindingState.RESOLVED), alert=make_sent()))
+    own = replace(sender.store(AccountFacts()), is_saved=False)
+    deliver(own, list_updates(stored.content, NOW), FLEET_RUN, sender.context)
+    assert len(sender.published) == 1
+    assert [call.args[0] for call in sender.bucket.put.call_args_list] == [stored.key]
 
 
 @pytest.mark.parametrize(
@@ -139,7 +142,7 @@ def test_end_is_sent_only_from_a_stored_history(situation: Situation, is_saved: 
 def test_writes(sent: SentLog, updates: list[Update], writes: int) -> None:
     sender = MemorySender()
     sender.store(make_history(make_finding(HIGH), sent=SentLog(alerts={"gone": make_sent()})))
-    outcome = deliver(sender.store(AccountFacts(sent=sent)), updates, FLEET, sender.context)
+    outcome = deliver(sender.store(AccountFacts(sent=sent)), updates, FLEET_RUN, sender.context)
     assert not outcome.errors
     assert sender.bucket.put.call_count == writes
 
@@ -178,6 +181,8 @@ def test_message_about_thousands_of_stacks_loads_few_reports(change: Change) -> 
     context = replace(sender.context, load_history=lambda _: history, load_report=load_report)
     update = make_update(change)
     updates = [replace(update, stack=replace(A, name=f"Shop{number}")) for number in range(3_000)]
-    (message,) = decide(updates, SentLog(), replace(FLEET, settings=AlertSettings(every_scan=True))).messages
+    (message,) = decide(
+        updates, SentLog(), replace(FLEET_RUN, settings=AlertSettings(every_scan=True))
+    ).messages
     assert build_alert_document(message, AccountFacts(), context).stack_count == 3_000
     assert 0 < load_report.call_count < 70

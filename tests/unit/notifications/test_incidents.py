@@ -21,17 +21,20 @@ from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.policy import decide
-from driftwarden.notifications.situation import Situation
+from driftwarden.notifications.situation import LoadedFacts, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_stack_path
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.notifications.builders import (
     CRITICAL,
     EARLIER,
+    FLEET_RUN,
     HIGH,
     ID,
+    LISTED,
     NOTICE,
     NOW,
+    SHARED,
     TAG,
     A,
     B,
@@ -110,7 +113,7 @@ def format_update(update: Update) -> str:
     return text
 
 
-@pytest.mark.parametrize(("record", "expected"), FACTS.values(), ids=FACTS)
+@pytest.mark.parametrize(("facts", "expected"), FACTS.values(), ids=FACTS)
 def test_update(facts: Facts, expected: str) -> None:
     updates = [update for update in list_updates(facts, NOW) if update.route is Route.URGENT]
     assert ", ".join(map(format_update, updates)) == expected
@@ -142,15 +145,15 @@ OPEN: Final = replace(NEW, change="unchanged", sent_alert=PAGED.urgent[ID])
 OVER: Final = replace(NEW, change="ended", needs_no_message=True, value_id="", sent_alert=make_sent(None))
 NONE: Final = SentLog()
 BRIEF: Final = make_incident(A, is_brief=True)
-RUN: Final = Situation(now=NOW, fleet="shops", routes=(Route.URGENT,), loaded_stacks=(A, B, None))
-EVENT: Final = replace(RUN, is_run=False, loaded_stacks=(A,))
+RUN: Final = replace(FLEET_RUN, routes=(Route.URGENT,), loaded=LoadedFacts((A, B), has_own=True))
+EVENT: Final = replace(RUN, is_run=False, loaded=LoadedFacts((A,)))
 RETRY: Final = replace(RUN, retries_urgent=True)
 
 DECISIONS: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
     "one stack": ([NEW], NONE, RUN, "page A"),
     "two stacks": ([NEW, IN_B], NONE, RUN, "page 2-stacks cause"),
     "a fleet": ([replace(NEW, stack=None)], NONE, RUN, "page shops cause"),
-    "an account": ([replace(NEW, stack=None)], NONE, replace(RUN, fleet=""), "page id cause"),
+    "an account": ([replace(NEW, stack=None)], NONE, replace(SHARED, routes=RUN.routes), "page id cause"),
     "repeated": ([NEW, IN_B], make_incident(A, B), RUN, "page old cause"),
     "repeated beside a new one": ([NEW, IN_B], make_incident(A), RUN, "page old, page B"),
     "later value": ([replace(NEW, value_id="2")], make_incident(A), RUN, "page A"),
@@ -160,7 +163,7 @@ DECISIONS: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
     "another page is pending": ([OPEN], make_incident(A), RETRY, ""),
     "open without its incident": ([OPEN], NONE, RUN, "page old"),
     "problem without its incident": ([replace(OPEN, stack=None)], NONE, RUN, "page old cause"),
-    "incidents are unreadable": ([OPEN], NONE, replace(RUN, loaded_stacks=()), ""),
+    "incidents are unreadable": ([OPEN], NONE, replace(RUN, loaded=LoadedFacts()), ""),
     "paged without an incident": ([replace(OPEN, sent_alert=make_sent(at=ago(days=30)))], NONE, RUN, ""),
     "over": ([OVER], make_incident(A), EVENT, "1 ended"),
     "other stacks were not read": ([OVER], make_incident(A, B), EVENT, "1 ended"),
@@ -234,7 +237,7 @@ def test_stack_keeps_its_part_of_an_unsaved_incident(
 def test_listed_stack_ends_an_incident_only_from_its_stored_history(is_saved: bool, states: str) -> None:
     sender = MemorySender(Route.URGENT)
     history = replace(sender.store(make_history(sent=make_incident(A))), is_saved=is_saved)
-    deliver(history, [], Situation(now=NOW), sender.context)
+    deliver(history, [], LISTED, sender.context)
     assert list_states(sender) == states
 
 
@@ -252,11 +255,11 @@ def test_sender_without_an_urgent_topic_has_no_pager() -> None:
 def test_failed_end_of_an_accounts_incident_is_retried() -> None:
     sender = MemorySender(Route.URGENT)
     stored = sender.store(AccountFacts(problems=[make_problem(is_lost_watch=True, runs=2)]))
-    stored = deliver_shared(stored, Situation(now=NOW), sender.context).sender_facts
+    stored = deliver_shared(stored, SHARED, sender.context).sender_facts
     stored = stored.update(lambda facts: facts.track_problems([], lambda _: True, NOW))
     for failing in (("urgent",), (), ()):
         sender.failing = failing
-        stored = deliver_shared(stored, Situation(now=NOW), sender.context).sender_facts
+        stored = deliver_shared(stored, SHARED, sender.context).sender_facts
     assert list_states(sender) == "ALARM OK"
 
 

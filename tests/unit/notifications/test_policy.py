@@ -302,7 +302,7 @@ def test_decision(steps: list[Step]) -> None:
         problems = [problem.model_copy(update={"run": now}) for problem in step.problems]
         state = state.add_notices(step.notices).track_problems(problems, lambda _: True, now)
 
-        situation = Situation(now=now, fleet="shops", **step.situation)
+        situation = replace(Situation.for_fleet("shops", now, is_run=True), **step.situation)
         updates = []
         for facts in (state, *histories.values()):
             updates += list_updates(facts, now, routes=situation.routes)

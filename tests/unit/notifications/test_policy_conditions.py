@@ -20,6 +20,8 @@ from tests.support.notifications.builders import (
     DRIFT,
     EARLIER,
     ENDED_TAG,
+    FLEET_RUN,
+    LISTED,
     LOW,
     NOW,
     TAG,
@@ -61,17 +63,17 @@ KNOWN_TAG: Final = record_authors(EMPTY, [Message(Route.TOPIC, "", "", [NEW_TAG]
 JUST_SENT: Final = SentLog(recent_causes={compute_id(*DRIFT): NOW})
 MANY_NOTICES: Final = SentLog(notice_times=10 * [NOW])
 
-RUN: Final = Situation(now=NOW, fleet="shops")
-EVENT: Final = replace(RUN, is_run=False)
-EVERY_SCAN: Final = replace(RUN, settings=AlertSettings(every_scan=True))
-FIRST_RUN: Final = replace(RUN, initial_stacks={A: ""})
-SHORT_LIVED: Final = replace(RUN, short_lived=[A])
-WITH_ACCOUNT: Final = replace(RUN, outage_stacks={A})
+EVENT: Final = replace(FLEET_RUN, is_run=False)
+EVERY_SCAN: Final = replace(FLEET_RUN, settings=AlertSettings(every_scan=True))
+LISTED_EVERY_SCAN: Final = replace(LISTED, settings=EVERY_SCAN.settings)
+FIRST_RUN: Final = replace(FLEET_RUN, initial_stacks={A: ""})
+SHORT_LIVED: Final = replace(FLEET_RUN, short_lived=[A])
+WITH_ACCOUNT: Final = replace(FLEET_RUN, outage_stacks={A})
 OUTAGE_ON_EVERY_SCAN: Final = replace(EVERY_SCAN, outage_stacks={A})
 
 CASES: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
-    "missing route": ([replace(NEW, route=Route.URGENT, needs_no_message=True)], EMPTY, RUN, ""),
-    "covered": ([replace(NEW, needs_no_message=True)], EMPTY, RUN, "silent cause"),
+    "missing route": ([replace(NEW, route=Route.URGENT, needs_no_message=True)], EMPTY, FLEET_RUN, ""),
+    "covered": ([replace(NEW, needs_no_message=True)], EMPTY, FLEET_RUN, "silent cause"),
     "short-lived stack": ([DELETION], EMPTY, SHORT_LIVED, "digest"),
     "short-lived stack with a tag": (
         [DELETION, TAG_END],
@@ -81,8 +83,8 @@ CASES: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
     ),
     "short-lived stack with drift": ([DELETION, NEW], EMPTY, SHORT_LIVED, "notice new"),
     "short-lived stack that exists": ([NEW_TAG], EMPTY, SHORT_LIVED, "new"),
-    "long-lived stack": ([DELETION], EMPTY, RUN, "notice"),
-    "outage without an account record": ([OUTAGE], EMPTY, RUN, "new"),
+    "long-lived stack": ([DELETION], EMPTY, FLEET_RUN, "notice"),
+    "outage without an account record": ([OUTAGE], EMPTY, FLEET_RUN, "new"),
     "outage of an account": ([OUTAGE], EMPTY, WITH_ACCOUNT, "silent account"),
     "outage with every-scan": ([OUTAGE], EMPTY, OUTAGE_ON_EVERY_SCAN, "new"),
     "page of an outage with every-scan": (
@@ -92,9 +94,9 @@ CASES: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
         "silent account",
     ),
     "drift in an account": ([NEW], EMPTY, WITH_ACCOUNT, "new"),
-    "tag spreads": ([NEW_TAG], KNOWN_TAG, RUN, "digest"),
-    "tag of another owner": ([replace(NEW_TAG, owner="team")], KNOWN_TAG, RUN, "new"),
-    "tag during a deploy": ([replace(NEW_TAG, hold=Hold.DEPLOY)], KNOWN_TAG, RUN, "DEPLOY"),
+    "tag spreads": ([NEW_TAG], KNOWN_TAG, FLEET_RUN, "digest"),
+    "tag of another owner": ([replace(NEW_TAG, owner="team")], KNOWN_TAG, FLEET_RUN, "new"),
+    "tag during a deploy": ([replace(NEW_TAG, hold=Hold.DEPLOY)], KNOWN_TAG, FLEET_RUN, "DEPLOY"),
     "tag with every-scan": ([NEW_TAG], KNOWN_TAG, EVERY_SCAN, "new"),
     "tag spreads after an event": ([NEW_TAG], KNOWN_TAG, EVENT, "digest"),
     "tag in a new stack": (
@@ -103,35 +105,35 @@ CASES: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
         FIRST_RUN,
         "inventory new",
     ),
-    "alerted tag ends": ([TAG_END], KNOWN_TAG, RUN, "digest"),
+    "alerted tag ends": ([TAG_END], KNOWN_TAG, FLEET_RUN, "digest"),
     "alerted tag ends after an event": ([TAG_END], KNOWN_TAG, EVENT, "digest"),
-    "deploy": ([HELD], EMPTY, RUN, "DEPLOY"),
+    "deploy": ([HELD], EMPTY, FLEET_RUN, "DEPLOY"),
     "deploy with every-scan": ([HELD, OPEN], EMPTY, EVERY_SCAN, "new"),
     "unchecked with every-scan": ([replace(NEW, hold=Hold.UNCHECKED)], EMPTY, EVERY_SCAN, "UNCHECKED"),
-    "unsaved end": ([TAG_END], EMPTY, replace(RUN, is_saved=False), "UNSAVED"),
-    "unsaved finding": ([NEW], EMPTY, replace(RUN, is_saved=False), "new"),
-    "too many notices": ([RULE_CHANGE], MANY_NOTICES, RUN, "TOO_MANY"),
-    "many old notices": ([RULE_CHANGE], SentLog(notice_times=10 * [EARLIER]), RUN, "cause notice"),
-    "a stack's notice after many": ([make_update("notice")], MANY_NOTICES, RUN, "notice"),
-    "problem after many notices": ([replace(NEW, stack=None)], MANY_NOTICES, RUN, "cause new"),
+    "unsaved end": ([TAG_END], EMPTY, replace(FLEET_RUN, is_saved=False), "UNSAVED"),
+    "unsaved finding": ([NEW], EMPTY, replace(FLEET_RUN, is_saved=False), "new"),
+    "too many notices": ([RULE_CHANGE], MANY_NOTICES, FLEET_RUN, "TOO_MANY"),
+    "many old notices": ([RULE_CHANGE], SentLog(notice_times=10 * [EARLIER]), FLEET_RUN, "cause notice"),
+    "a stack's notice after many": ([make_update("notice")], MANY_NOTICES, FLEET_RUN, "notice"),
+    "problem after many notices": ([replace(NEW, stack=None)], MANY_NOTICES, FLEET_RUN, "cause new"),
     "first finding after an event": ([INITIAL], EMPTY, EVENT, "NEXT_RUN"),
     "deletion after an event": ([DELETION], EMPTY, EVENT, "NEXT_RUN"),
     "same cause after an event": ([NEW], JUST_SENT, EVENT, "SAME_CAUSE"),
     "same cause later": ([NEW], JUST_SENT, replace(EVENT, now=ago(minutes=-5)), "new"),
-    "same cause in a run": ([NEW], JUST_SENT, RUN, "new"),
-    "same cause in a listed stack": ([NEW], JUST_SENT, replace(EVENT, fleet=""), "new"),
+    "same cause in a run": ([NEW], JUST_SENT, FLEET_RUN, "new"),
+    "same cause in a listed stack": ([NEW], JUST_SENT, replace(LISTED, is_run=False), "new"),
     "inventory": ([INITIAL, make_update("notice")], EMPTY, FIRST_RUN, "inventory new notice"),
-    "first finding of a later stack": ([INITIAL], EMPTY, RUN, "new"),
+    "first finding of a later stack": ([INITIAL], EMPTY, FLEET_RUN, "new"),
     "edit during the first run": ([NEW], EMPTY, FIRST_RUN, "new"),
     "deletion during the first run": ([DELETION], EMPTY, FIRST_RUN, "notice"),
-    "two owners": ([NEW, replace(NEW, stack=B, owner="team")], EMPTY, RUN, "new, new"),
-    "unchanged": ([OPEN], EMPTY, RUN, ""),
+    "two owners": ([NEW, replace(NEW, stack=B, owner="team")], EMPTY, FLEET_RUN, "new, new"),
+    "unchanged": ([OPEN], EMPTY, FLEET_RUN, ""),
     "reminder of a fleet": ([NEW, OPEN], EMPTY, EVERY_SCAN, "new, reminder unchanged"),
-    "reminder of a listed stack": ([NEW, OPEN], EMPTY, replace(EVERY_SCAN, fleet=""), "new unchanged"),
+    "reminder of a listed stack": ([NEW, OPEN], EMPTY, LISTED_EVERY_SCAN, "new unchanged"),
     "reminder beside a problem": (
         [replace(NEW, item=make_problem()), OPEN],
         EMPTY,
-        replace(EVERY_SCAN, fleet=""),
+        LISTED_EVERY_SCAN,
         "new, unchanged",
     ),
     "inventory with every-scan": (
@@ -144,7 +146,7 @@ CASES: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
     "every-scan after a listed stack's event": (
         [OPEN],
         EMPTY,
-        replace(EVERY_SCAN, is_run=False, fleet=""),
+        replace(LISTED_EVERY_SCAN, is_run=False),
         "unchanged",
     ),
 }

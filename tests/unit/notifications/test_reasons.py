@@ -18,7 +18,9 @@ from driftwarden.notifications.situation import Situation
 from tests.support.notifications.builders import (
     CRITICAL,
     EARLIER,
+    FLEET_RUN,
     HIGH,
+    LISTED,
     NOW,
     ago,
     make_finding,
@@ -26,7 +28,6 @@ from tests.support.notifications.builders import (
     make_sent,
 )
 
-LISTED: Final = Situation(now=NOW)
 OPEN: Final = make_finding(HIGH)
 RESOLVED: Final = make_finding(HIGH, state=FindingState.RESOLVED)
 ACCEPTANCE: Final = Suppression(kind=SuppressionKind.ACCEPTANCE, by="alice")
@@ -107,9 +108,9 @@ def test_reason(finding: TrackedFinding, alert: SentAlert | None, expected: str)
     assert explain(make_history(finding, alert=alert)) == expected
 
 
-@pytest.mark.parametrize(("fleet", "retry"), [("", "scan"), ("shops", "scan of fleet shops")])
-def test_failed_delivery_names_its_retry(fleet: str, retry: str) -> None:
-    reason = explain(make_history(OPEN), replace(LISTED, fleet=fleet), has_publish_failed=True)
+@pytest.mark.parametrize(("situation", "retry"), [(LISTED, "scan"), (FLEET_RUN, "scan of fleet shops")])
+def test_failed_delivery_names_its_retry(situation: Situation, retry: str) -> None:
+    reason = explain(make_history(OPEN), situation, has_publish_failed=True)
     assert reason.startswith("The alert was not delivered: ")
     assert reason.endswith(f"It is retried by the next {retry}.")
 

@@ -27,7 +27,9 @@ from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import Notice
 from tests.support.notifications.builders import (
     CRITICAL,
+    FLEET_RUN,
     HIGH,
+    LISTED,
     LOW,
     NOW,
     A,
@@ -104,8 +106,8 @@ ACCEPT = end("accepted")
 class Sender:
     """A listed stack or a fleet, whose stacks have one finding each."""
 
-    def __init__(self, **situation: Any) -> None:
-        self.situation = Situation(now=NOW, **situation)
+    def __init__(self, situation: Situation = LISTED, **fields: Any) -> None:
+        self.situation = replace(situation, **fields)
         self.sent = SentLog()
         self.histories: dict[StackId, FindingHistory] = {
             stack: make_history(make_finding(key=stack.name, state=FindingState.NEW), stack=stack.name)
@@ -247,10 +249,10 @@ SEQUENCES = {
 }
 
 
-@pytest.mark.parametrize("fleet", ["", "all"])
+@pytest.mark.parametrize("situation", [LISTED, FLEET_RUN], ids=["listed", "fleet"])
 @pytest.mark.parametrize(("steps", "outcomes"), SEQUENCES.values(), ids=SEQUENCES)
-def test_sequence(steps: list[Revision], outcomes: str, fleet: str) -> None:
-    assert Sender(fleet=fleet).scan(*steps) == outcomes
+def test_sequence(steps: list[Revision], outcomes: str, situation: Situation) -> None:
+    assert Sender(situation).scan(*steps) == outcomes
 
 
 @pytest.mark.parametrize(
@@ -355,7 +357,7 @@ def test_digest_makes_no_author_known() -> None:
 
 @pytest.mark.parametrize("first", [TOOL, late(TOOL)])
 def test_inventory_is_immediate_and_makes_no_author_known(first: Revision) -> None:
-    sender = Sender(fleet="all", initial_stacks={A}, settings=AlertSettings(digest_below=HIGH))
+    sender = Sender(FLEET_RUN, initial_stacks={A}, settings=AlertSettings(digest_below=HIGH))
     assert sender.scan(first, is_initial=True) == "alert"
     sender.confirm(1, TOOL)
     sender.situation = replace(sender.situation, settings=AlertSettings())
@@ -382,7 +384,7 @@ def test_inventory_is_immediate_and_makes_no_author_known(first: Revision) -> No
 def test_same_author_in_another_stack(
     step: Revision, first: dict[str, Any], second: dict[str, Any], outcome: str
 ) -> None:
-    sender = Sender(fleet="all")
+    sender = Sender(FLEET_RUN)
     sender.scan(step, **first)
     assert sender.scan(step, stack=B, **second) == outcome
 
@@ -409,7 +411,7 @@ def test_edit_in_another_stack_waits_only_if_a_tool_may_have_made_both(
     [(LOW, False, "digest"), (HIGH, True, "digest"), (CRITICAL, True, "digest"), (CRITICAL, False, "alert")],
 )
 def test_end_by_a_new_rule(level: SeverityLevel, is_grouped: bool, outcome: str) -> None:
-    sender = Sender(fleet="all", manual_stacks={A})
+    sender = Sender(FLEET_RUN, manual_stacks={A})
     step = replace(PERSON, level=level)
     if is_grouped:
         sender.add(step, B)
@@ -418,13 +420,13 @@ def test_end_by_a_new_rule(level: SeverityLevel, is_grouped: bool, outcome: str)
 
 
 def test_each_owner_gets_the_first_alert() -> None:
-    sender = Sender(fleet="all")
+    sender = Sender(FLEET_RUN)
     sender.change(B, owner="data")
     assert [sender.scan(TOOL), sender.scan(TOOL, stack=B)] == ["alert", "alert"]
 
 
 def test_changes_of_one_run_are_judged_by_the_authors_before_it() -> None:
-    sender = Sender(fleet="all")
+    sender = Sender(FLEET_RUN)
     sender.add(TOOL, B)
     assert sender.scan(TOOL) == "alert+alert"
 
@@ -503,14 +505,14 @@ def test_waiting_undo_is_judged_by_its_final_author(
     [({A}, MEDIUM, "digest+digest"), ({A}, HIGH, "alert+alert"), ((), MEDIUM, "alert+alert")],
 )
 def test_deleted_stack(short_lived: set[StackId], level: SeverityLevel, outcome: str) -> None:
-    sender = Sender(fleet="all", short_lived=short_lived)
+    sender = Sender(FLEET_RUN, short_lived=short_lived)
     sender.scan(replace(TOOL, level=level))
     sender.change(A, destroyed_at=NOW, pending_notices=[Notice(kind="stackDestroyed", message="It is gone.")])
     assert sender.scan(replace(end("removed"), level=level), remains_live=True) == outcome
 
 
 def test_change_in_a_deleted_stack_waits_for_no_author() -> None:
-    sender = Sender(fleet="all", short_lived={A})
+    sender = Sender(FLEET_RUN, short_lived={A})
     sender.scan(TOOL)
     sender.change(A, destroyed_at=NOW, pending_notices=[Notice(kind="stackDestroyed", message="It is gone.")])
     assert sender.scan(late(UNKNOWN)) == "alert+digest"

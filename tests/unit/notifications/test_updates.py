@@ -21,12 +21,12 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentAlert, SentLog
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.policy import decide
-from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.update_builder import describe_transient, get_notice_id
 from driftwarden.notifications.updates import has_due_topic_updates, has_due_updates, list_updates
 from tests.support.notifications.builders import (
     CRITICAL,
     HIGH,
+    LISTED,
     LOW,
     NOTICE,
     NOW,
@@ -170,7 +170,7 @@ def format_change(update: Update) -> str:
     return " ".join(words)
 
 
-@pytest.mark.parametrize(("record", "expected"), CHANGES.values(), ids=CHANGES)
+@pytest.mark.parametrize(("facts", "expected"), CHANGES.values(), ids=CHANGES)
 def test_change(facts: Facts, expected: str) -> None:
     assert ", ".join(map(format_change, list_for_topic(facts))) == expected
 
@@ -247,7 +247,7 @@ EDITS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
 
 @pytest.mark.parametrize(("finding", "alert", "expected"), EDITS.values(), ids=EDITS)
 def test_edits(finding: TrackedFinding, alert: SentAlert | None, expected: str) -> None:
-    decision = decide(list_for_topic(make_history(finding, alert=alert)), SentLog(), Situation(now=NOW))
+    decision = decide(list_for_topic(make_history(finding, alert=alert)), SentLog(), LISTED)
     due = [update for message in decision.messages for update in message.updates]
     lines = [format_change(update) for update in (*due, *decision.held)]
     lines += [f"{update.change} silent" for update in decision.silent]
@@ -259,6 +259,6 @@ def test_no_author_stops_a_page() -> None:
     finding = make_finding(CRITICAL)
     recent = make_edited(BY_TOOL, state=FindingState.NEW).revisions.recent
     history = make_history(replace(finding, revisions=replace(finding.revisions, recent=recent)))
-    situation = Situation(now=NOW, routes=(Route.URGENT,))
+    situation = replace(LISTED, routes=(Route.URGENT,))
     (page,) = decide(list_updates(history, NOW), SentLog(), situation).messages
     assert [format_change(update) for update in page.updates] == ["new"]

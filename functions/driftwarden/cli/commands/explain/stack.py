@@ -123,16 +123,18 @@ def _describe_watcher(
 def _explain_alerts(
     watched: WatchedStacks, history: FindingHistory, target: ScanTarget | None
 ) -> list[tuple[TrackedFinding, str]]:
-    situation = Situation(now=format_timestamp(datetime.now(UTC)), is_run=False)
+    now = format_timestamp(datetime.now(UTC))
     if isinstance(target, FleetScanTarget):
         fleet = target.name
         state = locate_alert_state(watched.reports, fleet).load().content
-        situation = replace(situation, fleet=fleet, outage_stacks=list_outage_stacks(state))
+        situation = Situation.for_fleet(fleet, now, is_run=False)
+        situation = replace(situation, outage_stacks=list_outage_stacks(state))
         inventory = watched.inventories[fleet]
         if inventory:
             situation = replace(situation, settings=inventory.alert_settings)
         has_publish_failed = build_stack_path(history.stack_id) in state.unsent_stacks
         return explain_alerts(history, state.sent, situation, has_publish_failed=has_publish_failed)
+    situation = Situation.for_listed_stack(history.stack_id, now, is_run=False)
     if deployment := watched.deployment:
         control = open_control_store(deployment.clients, deployment.main.outputs.get(CONTROL_OUTPUT))
         situation = replace(situation, settings=control.load_rule_file().alerts)
