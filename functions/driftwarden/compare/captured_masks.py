@@ -13,6 +13,7 @@ from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.model import ABSENT
+from driftwarden.core.pairing import pair_matching
 from driftwarden.core.property_paths import iter_strings
 
 _MASK = "***"
@@ -41,18 +42,15 @@ def fill_masks(differ: ResourceDiffer, prop: PropertyContext, captured: Any, dec
 def _fill_list(
     differ: ResourceDiffer, prop: PropertyContext, captured: list[Any], declared: list[Any]
 ) -> Any:
-    """Pair each element with the first unused declared one that it can match. AWS may have reordered them."""
-    unused = list(declared)
-    filled = list(captured)
+    """Fill each element from the declared one that it matches. AWS may have reordered them."""
+
+    def matches(element: Any, item: Any) -> bool:
+        return differ.matches_template(prop.element, mark_unknown_values(item), mark_unknown_values(element))
+
     # A masked element matches more, so the others choose first.
-    for index in sorted(range(len(captured)), key=lambda index: _MASK in iter_strings(captured[index])):
-        element = captured[index]
-        # A plain element must not use up the reference that a mask stands for.
-        candidates = sorted(unused, key=lambda item: item != element)
-        known = mark_unknown_values(element)
-        for item in candidates:
-            if differ.matches_template(prop.element, mark_unknown_values(item), known):
-                unused.remove(item)
-                filled[index] = fill_masks(differ, prop.element, element, item)
-                break
+    order = sorted(range(len(captured)), key=lambda index: _MASK in iter_strings(captured[index]))
+    filled = list(captured)
+    for place, partner in pair_matching([captured[index] for index in order], declared, matches).items():
+        index = order[place]
+        filled[index] = fill_masks(differ, prop.element, captured[index], declared[partner])
     return filled

@@ -246,14 +246,19 @@ def match_in_any_order(
     return len(first) == len(second) and has_partners(first, second, matches)
 
 
-def find_unmatched(
-    first: Sequence[Any], second: Sequence[Any], matches: Callable[[Any, Any], bool]
-) -> tuple[list[Any], list[Any]]:
-    """Pair as many equal or matching elements as possible, and return the others of both lists."""
+def pair_matching(first: Sequence[Any], second: Sequence[Any], matches: Callable[[Any, Any], bool]) -> Pairs:
+    """Pair as many equal or matching elements as possible. The earlier ones of `first` choose first."""
     matching = _Matching(first, second, lambda old, new: matches(first[old], second[new]))
     for index in matching.missing:
         matching.add(index)
-    missing, extra = list_unpaired(first, second, matching.pairs)
+    return matching.pairs
+
+
+def find_unmatched(
+    first: Sequence[Any], second: Sequence[Any], matches: Callable[[Any, Any], bool]
+) -> tuple[list[Any], list[Any]]:
+    """Return the elements of both lists that `pair_matching` leaves without a partner."""
+    missing, extra = list_unpaired(first, second, pair_matching(first, second, matches))
     return [first[index] for index in missing], [second[index] for index in extra]
 
 

@@ -132,7 +132,7 @@ class ExpectedStateBuilder:
         template = align_template(record, record.properties, record.baseline)
         capture = fill_masks(differ, differ.root, record.baseline, template)
         expected = self._correct_capture(self._expect(replace(record, cdkd_capture=capture)))
-        # What cdkd masked is a secret, even if the template has a plain value there.
+        # The live value is a secret where cdkd masked it, even if the template has a plain value there.
         mask = merge_masks(expected.baseline.mask, baseline.mask)
         return replace(expected, baseline=replace(expected.baseline, mask=mask))
 

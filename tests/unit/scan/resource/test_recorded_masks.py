@@ -47,6 +47,12 @@ def build_container(name: str, *command: str, **fields: Any) -> dict[str, Any]:
             id="plain element after a reference",
         ),
         pytest.param(
+            [build_container("app", FIRST), build_container("web", SECOND)],
+            [build_container("***", "***"), build_container("app", "***")],
+            [build_container("web", SECOND), build_container("app", FIRST)],
+            id="element that matches several",
+        ),
+        pytest.param(
             [build_container("app")],
             [build_container("app", User="***")],
             [build_container("app", User="***")],
@@ -74,3 +80,13 @@ def test_list_with_a_recorded_mask_is_revertible_only_if_more_differs(
     (finding,) = resource.rate(build_task(build_container("app", option, "minted")))
 
     assert finding.revertible is is_revertible
+
+
+def test_live_value_stays_masked_where_cdkd_masked_it() -> None:
+    declared = build_task(build_container("app", User="app"))
+    resource = WatchedResource("cdkd", build_record("Task", TYPE), {})
+    resource.deploy(declared, build_task(build_container("app", User="***")))
+
+    (finding,) = resource.rate(build_task(build_container("app", User="planted")))
+
+    assert "planted" not in str([finding.live, finding.fields])
