@@ -7,9 +7,12 @@ live one, in CloudFormation's format.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import chain
 from typing import Any, Final
 
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.pairing import ElementKey
 from driftwarden.resources.services.s3 import bucket_writes as writes
 from driftwarden.resources.services.s3 import custom_notifications, metadata, notifications, rules
 from driftwarden.resources.services.s3.bucket_reads import BUCKET_CALLS
@@ -113,8 +116,13 @@ def _removes_public_access_block(desired: Any, live: Any) -> bool:
 
 def _expires_sooner(desired: Any, live: Any) -> bool:
     """Return whether a restored lifecycle rule expires objects that no live rule expires at least as soon."""
-    current = _list_expirations(live)
-    return not all(any(old.covers(new) for old in current) for new in _list_expirations(desired))
+    current = group_by(_list_expirations(live), lambda expiration: ElementKey(expiration.conditions))
+    for_all_objects = current.get(ElementKey({}), [])
+    for restored in _list_expirations(desired):
+        candidates = chain(for_all_objects, current.get(ElementKey(restored.conditions), []))
+        if not any(expiration.is_no_later_than(restored) for expiration in candidates):
+            return True
+    return False
 
 
 def _list_expirations(configuration: Any) -> list[rules.Expiration]:

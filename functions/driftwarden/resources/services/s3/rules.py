@@ -152,9 +152,9 @@ class Expiration(NamedTuple):
     field: str
     limits: Mapping[str, Any]
 
-    def covers(self, other: Expiration) -> bool:
-        """Return whether this deletes all that `other` does, and no later."""
-        if self.field != other.field or self.conditions not in ({}, other.conditions):
+    def is_no_later_than(self, other: Expiration) -> bool:
+        """Return whether this deletes an object that both select in the same way, and no later."""
+        if self.field != other.field:
             return False
         if self.field == "ExpirationDate":  # ISO 8601, and always at midnight UTC.
             return str(self.limits[self.field])[:10] <= str(other.limits[self.field])[:10]
