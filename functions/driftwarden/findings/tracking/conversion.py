@@ -61,8 +61,13 @@ _ACCOUNT_ID: Final = re.compile(
 """An account or organization id. Matches in JSON text, where a number is no account id."""
 
 
-def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
-    """Yield the report's unsuppressed findings as new ones, and one for a failed or incomplete scan."""
+def extract_findings(
+    document: ScanReport, previous: Mapping[str, TrackedFinding]
+) -> Iterator[TrackedFinding]:
+    """Yield the report's unsuppressed findings as new ones, and one for a failed or incomplete scan.
+
+    `previous` has the findings that were open or suppressed before the scan, by key.
+    """
     if document.destroyed:
         return
     create_scan_health = partial(_create_finding, document, level=SeverityLevel.HIGH, type=NO_RESOURCE_TYPE)
@@ -88,13 +93,19 @@ def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
         )
 
     for finding in sort_findings(document.findings):
-        yield convert_finding(finding, document)
+        yield convert_finding(finding, document, previous.get(document.get_key(finding)))
 
 
-def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
-    """Return one of the report's findings as a new one of the history."""
+def convert_finding(
+    finding: Finding, document: ScanReport, previous: TrackedFinding | None
+) -> TrackedFinding:
+    """Return one of the report's findings as a new one of the history.
+
+    `previous` is the same finding before the scan, if it was open or suppressed then. With it, the summary
+    and the fields do not tell a second edit as the first.
+    """
     identifiers = document.get_identifiers(finding)
-    return _create_finding(
+    tracked = _create_finding(
         document,
         finding.logical_id,
         format_path(finding.path),
@@ -106,13 +117,6 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
         suppression=finding.suppression,
         resource=ResourceNames(
             construct_path=identifiers.get("constructPath", ""), physical_id=identifiers.get("physicalId", "")
-        ),
-        value=replace(
-            describe_value(finding, identifiers.get("physicalId", "")),
-            deployment=identify_deployment(document),
-            variant=_hash_variant(finding, document),
-            other_accounts=_list_other_accounts(finding, document.account),
-            grants=hash_grants(finding),
         ),
         assessment=Assessment(
             rule=finding.severity.rule,
@@ -126,6 +130,18 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
         ),
         evidence=_convert_evidence(finding, document),
     )
+    described = finding
+    if previous and (previous.live_hash != tracked.live_hash or previous.timeline.is_changed_again):
+        tracked = replace(tracked, timeline=replace(tracked.timeline, is_changed_again=True))
+        described = _put_last_edit_first(replace(finding, status=tracked.status), previous.value.field_hashes)
+    value = replace(
+        describe_value(described, tracked.resource.physical_id),
+        deployment=identify_deployment(document),
+        variant=_hash_variant(finding, document),
+        other_accounts=_list_other_accounts(finding, document.account),
+        grants=hash_grants(finding),
+    )
+    return replace(tracked, value=value)
 
 
 def identify_deployment(document: ScanReport) -> str:
@@ -133,30 +149,6 @@ def identify_deployment(document: ScanReport) -> str:
     if document.state is None or not document.state.etag or document.during_deployment:
         return ""
     return hash_shown_value(document.state.etag)[:12]
-
-
-def restate_summary(finding: TrackedFinding, previous: TrackedFinding, reported: Finding) -> TrackedFinding:
-    """Return a finding whose summary and fields do not tell a second edit as the first.
-
-    Args:
-        finding: The result of `convert_finding` for `reported`.
-        previous: The same finding before the scan, if it was open or suppressed then.
-        reported: The finding in the scan's report.
-    """
-    if previous.live_hash == finding.live_hash and not previous.timeline.is_changed_again:
-        return finding
-    finding = replace(finding, timeline=replace(finding.timeline, is_changed_again=True))
-    reported = _put_last_edit_first(replace(reported, status=finding.status), previous.value.field_hashes)
-    texts = describe_value(reported, finding.resource.physical_id)
-    value = replace(
-        finding.value,
-        summary=texts.summary,
-        fields=texts.fields,
-        more_fields=texts.more_fields,
-        field_hashes=texts.field_hashes,
-        excerpts=texts.excerpts,
-    )
-    return replace(finding, value=value)
 
 
 def _put_last_edit_first(finding: Finding, earlier: Sequence[str]) -> Finding:

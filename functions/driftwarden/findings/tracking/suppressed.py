@@ -12,7 +12,7 @@ from driftwarden.findings.model.finding import (
 )
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.closing import close_finding, review_summary
-from driftwarden.findings.tracking.conversion import convert_finding, restate_summary, start_revisions
+from driftwarden.findings.tracking.conversion import convert_finding, start_revisions
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.findings.tracking.revisions import add_end
 from driftwarden.findings.tracking.transitions import (
@@ -44,15 +44,15 @@ def list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Trac
         old = suppressed_before.get(key)
         # An exception is a person's acceptance or ignore rule.
         if reported.suppression and reported.suppression.is_exception:
-            finding = _suppress(convert_finding(reported, document), reported.suppression, before)
-            if key in open_or_suppressed:
-                finding = _continue_suppressed(open_or_suppressed[key], finding)
-                finding = restate_summary(finding, open_or_suppressed[key], reported)
+            previous = open_or_suppressed.get(key)
+            finding = _suppress(convert_finding(reported, document, previous), reported.suppression, before)
+            if previous:
+                finding = _continue_suppressed(previous, finding)
             if old:
                 # It was suppressed before, so its state has not changed in this scan.
                 finding = change_timeline(finding, since=old.timeline.since)
             findings[key] = finding
-        elif old and stays_ignored(old, convert_finding(reported, document), evidence):
+        elif old and stays_ignored(old, convert_finding(reported, document, old), evidence):
             # The rules could not be loaded, so the last valid ones still decide.
             findings[key] = change_timeline(old, last_seen=document.finished_at)
     return sorted(findings.values(), key=lambda finding: finding.level.rank)

@@ -17,7 +17,7 @@ from driftwarden.findings.model.finding import (
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import Attribution
 from driftwarden.findings.tracking.closing import review_summary, update_unreported
-from driftwarden.findings.tracking.conversion import extract_findings, restate_summary
+from driftwarden.findings.tracking.conversion import extract_findings
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.findings.tracking.gaps import follow_gaps
 from driftwarden.findings.tracking.grants import compare_grants
@@ -57,7 +57,7 @@ def _update_reported(
     is_first_scan = not before.state_uri and not document.is_partial
 
     reported = {}
-    for found in _iter_reported(document, previous):
+    for found in _iter_reported(document, before, previous):
         finding = start_attribution(found, before)
         if finding.key in previous:
             finding = _update_present(previous[finding.key], finding)
@@ -75,18 +75,15 @@ def _update_reported(
         else:
             reported[old.key] = _reopen_suppressed(old, new)
 
-    live_before = {finding.key: finding for finding in (*before.suppressed, *before.open_findings)}
-    for item in document.findings:
-        key = document.get_key(item)
-        if key in reported and key in live_before:
-            reported[key] = restate_summary(reported[key], live_before[key], item)
-
     return {key: _limit_deferral(finding, evidence) for key, finding in reported.items()}
 
 
-def _iter_reported(document: ScanReport, previous: Mapping[str, TrackedFinding]) -> Iterator[TrackedFinding]:
+def _iter_reported(
+    document: ScanReport, before: FindingHistory, previous: Mapping[str, TrackedFinding]
+) -> Iterator[TrackedFinding]:
     """Yield the findings that a scan adds or updates. `previous` has those of the history, by key."""
-    for finding in extract_findings(document):
+    open_or_suppressed = {finding.key: finding for finding in (*before.suppressed, *before.open_findings)}
+    for finding in extract_findings(document, open_or_suppressed):
         if finding.logical_id != COVERAGE_GAP_ID:
             yield finding
         elif incomplete := follow_gaps(previous.get(finding.key), finding, document):
