@@ -107,3 +107,41 @@ def test_changed_fields_have_no_secret(
         "ExpirationInDays: 365 -> 17",
     ):
         assert line in text
+
+
+def test_names_of_further_edits_have_no_secret(
+    harness: LeakHarness, assert_no_leaks: Callable[[Mapping[str, str]], None]
+) -> None:
+    plant_secrets(harness)
+    for number in range(7):
+        declared = build_rule(REF_NAME, ExpirationInDays=365) | {"BucketName": f"{REF_NAME}-{number}"}
+        live = build_rule(NAME, ExpirationInDays=1) | {"BucketName": f"{NAME}-{number}"}
+        harness.add(f"Bucket{number}", "AWS::S3::Bucket", declared, live, physicalId=live["BucketName"])
+    harness.save()
+
+    assert_no_leaks(harness.run_scanner())
+
+    (alert,) = (json.loads(message["sqs"]) for message in harness.sent if "sqs" in message)
+    (line,) = alert["moreEdits"]
+    assert len(line["resources"]) == 2
+
+
+@pytest.mark.parametrize("is_secret", [True, False])
+def test_end_quotes_the_undone_value_unless_it_has_become_a_secret(
+    harness: LeakHarness, *, is_secret: bool
+) -> None:
+    value = "Xq7-rT2m-Zk94"
+    harness.secrets["prod/name"] = "first-version"
+    harness.add("User", "AWS::SNS::Topic", {"DisplayName": REF_NAME}, {"DisplayName": "first-version"})
+    harness.add("Topic", "AWS::SNS::Topic", {"DisplayName": "news"}, {"DisplayName": value})
+    harness.save()
+    assert value in str(harness.run_scanner())
+
+    harness.live["id-Topic"] = {"DisplayName": "news"}
+    if is_secret:
+        harness.secrets["prod/name"] = value
+        harness.live["id-User"] = {"DisplayName": value}
+    outputs = harness.run_scanner()
+
+    assert "ended" in outputs["scan: Subject"]
+    assert (value in str(outputs)) is not is_secret
