@@ -46,7 +46,7 @@ from driftwarden.core.pairing import (
     pair_versions,
     rate_shared_values,
 )
-from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.core.property_paths import get_value, iter_leaves, replace_value
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.resources.spec.siblings import list_or_empty
 
@@ -152,7 +152,7 @@ class _Locator:
         return self
 
     def _is_equivalent(self, expected: Any, live: Any) -> bool:
-        return bool(expected == live)
+        return _is_identical(expected, live)
 
     def _create_statement_locator(self) -> _StatementLocator:
         return _StatementLocator(_normalize_policies)
@@ -194,7 +194,7 @@ class _Locator:
             yield from (at.descend(old, pairs[old], FieldKind.MOVED) for old in moved)
 
         for old, new in pairs.items():
-            if expected[old] != live[new]:
+            if not _is_identical(expected[old], live[new]):
                 found = get_locator(old).walk(expected[old], live[new], at.descend(old, new))
                 yield from self._select_in_element(list(found))
         missing, extra = list_unpaired(expected, live, pairs)
@@ -399,6 +399,15 @@ class _RuleLocator(_Locator):
 
     def _is_required(self, element: Any) -> bool:
         return not self._is_equivalent([element], [])
+
+
+def _is_identical(expected: Any, live: Any) -> bool:
+    """Like `==`, but `1` differs from `true`, and `0` from `false`."""
+    return bool(expected == live) and _find_booleans(expected) == _find_booleans(live)
+
+
+def _find_booleans(value: Any) -> set[Path]:
+    return {path for path, leaf in iter_leaves(value) if isinstance(leaf, bool)}
 
 
 def _has_parts(value: Any) -> bool:

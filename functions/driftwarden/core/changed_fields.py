@@ -76,7 +76,7 @@ class ChangedField:
 
     Attributes:
         steps: The keys that lead from the finding's path to the field. A list element is its name in
-            brackets, such as `[expire]`, or else its index.
+            brackets, such as `[expire]`, or else its index. A key in brackets gets a second pair.
         expected: For a moved element, its earlier place in the list, counted from 1. `live` is its new one.
         level: The field's own severity, if it was rated.
     """
@@ -95,9 +95,27 @@ def format_element_step(name: str) -> str:
 
 def parse_element_step(step: str | int) -> str | None:
     """Return the name in a result of `format_element_step`, or None for any other step."""
-    if isinstance(step, str) and step.startswith("[") and step.endswith("]"):
+    if isinstance(step, str) and _is_bracketed(step) and not _is_bracketed(step[1:-1]):
         return step[1:-1]
     return None
+
+
+def format_key_step(key: str) -> str:
+    """Return the step for an object's key. The key `[x]` becomes `[[x]]`, so that it names no element."""
+    if _is_bracketed(key):
+        return f"[{key}]"
+    return key
+
+
+def parse_key_step(step: str) -> str:
+    """Return the key in a result of `format_key_step`."""
+    if _is_bracketed(step):
+        return step[1:-1]
+    return step
+
+
+def _is_bracketed(text: str) -> bool:
+    return text.startswith("[") and text.endswith("]")
 
 
 def open_value(value: Any, step: str | int) -> Any:

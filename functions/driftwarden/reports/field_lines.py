@@ -20,8 +20,8 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.core.changed_fields import ChangedField, FieldKind, parse_element_step
+from driftwarden.compare.canonical.document import is_json, try_parse_json
+from driftwarden.core.changed_fields import ChangedField, FieldKind, parse_element_step, parse_key_step
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.names import format_count
@@ -162,7 +162,7 @@ def format_field_path(path: Path, steps: Path) -> str:
         if isinstance(step, int):
             name += f"[{step}]"
         elif parse_element_step(step) is None:
-            name += f".{format_path((step,))}"
+            name += f".{format_path((parse_key_step(step),))}"
         else:
             name += escape_controls(step)
     return name.removeprefix(".")
@@ -228,6 +228,8 @@ class _ValueWriter:
             return f"{self.style.removed} {self._describe_whole(field.expected)}".rstrip()
 
         old, new = shorten_pair(*align_types(field.expected, field.live), self.style.length)
+        if old == new and is_json(field.live):  # Masking a JSON text also normalizes its spacing.
+            return f"{new} (its spacing or a masked part changed)"
         if old == new:
             return f"{new} (a masked part changed)"
         return f"{old} -> {new}"

@@ -41,12 +41,26 @@ def describe(expected: Any, live: Any, path: Path = ("Value",)) -> list[str]:
         (["a", "b"], ["c", "a", "d"], ['Value: added "c", "d"', 'Value: removed "b"']),
         ({"A": 1, "B": 2}, {"A": 1, "B": 3, "C": "x"}, ["Value.B: 2 -> 3", 'Value.C: added "x"']),
         ([{"Days": 1, "On": True}], [{"Days": 2, "On": True}], ["Value[0].Days: 1 -> 2"]),
+        ('{"A": 1, "B": 2}', '{"A": true, "B": 3}', ["Value.A: 1 -> true", "Value.B: 2 -> 3"]),
+        ('{"A": [0], "B": 2}', '{"A": [false], "B": 3}', ["Value.A: 0 -> false", "Value.B: 2 -> 3"]),
+        ('{"[x]": 1}', '{"[x]": 2}', ['Value."[x]": 1 -> 2']),
+        ({"[[x]]": 1, "[]": 1}, {"[[x]]": 2}, ['Value."[[x]]": 1 -> 2', 'Value."[]": 1 -> (not set)']),
         ("***", "***", ['Value: "***" (a masked part changed)']),
         ("a", "b\x1b[2J", ['Value: "a" -> "b\\u001b[2J"']),
     ],
 )
 def test_line_has_the_field_and_both_values(expected: Any, live: Any, lines: list[str]) -> None:
     assert describe(expected, live) == lines
+
+
+def test_new_spacing_of_a_masked_json_text_is_not_told_as_a_changed_secret() -> None:
+    (line,) = describe('{"Password": "hunter2-x9"}', '{ "Password":"hunter2-x9" }')
+    assert line.endswith(" (its spacing or a masked part changed)")
+
+
+def test_changed_secret_in_a_json_text_is_named() -> None:
+    lines = describe('{"Password": "hunter2-x9"}', '{ "Password":"hunter3-y8" }')
+    assert lines == ['Value.Password: "*** (#1)" -> "*** (#2)"']
 
 
 def test_long_text_is_cut_at_a_separator_and_keeps_its_quotes() -> None:

@@ -21,6 +21,7 @@ from driftwarden.core.changed_fields import (
     FieldKind,
     FieldPosition,
     format_element_step,
+    format_key_step,
     get_member,
     open_value,
     parse_element_step,
@@ -151,7 +152,7 @@ def _select_field(position: FieldPosition, old: _Part, new: _Part) -> tuple[Fiel
             steps.append(_name_element(old, before[1], new, after[1]) or _find_key(after, before))
         else:
             at = at.descend(_find_key(before, after), _find_key(after, before))
-            steps.append(_find_key(after, before))
+            steps.append(format_key_step(str(_find_key(after, before))))
         old = before[1]
         new = after[1]
 

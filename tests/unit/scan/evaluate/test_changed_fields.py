@@ -158,6 +158,12 @@ def test_edit_inside_a_json_text_is_a_field() -> None:
     assert list_lines(finding) == ['DefinitionString.States.Pay.Type: "Task" -> "Pass"']
 
 
+def test_number_that_became_a_flag_is_shown_beside_another_edit() -> None:
+    declared = {"Value": '{"debug": 1, "retries": 2}'}
+    finding = scan_edit("AWS::SSM::Parameter", declared, declared, {"Value": '{"debug": true, "retries": 3}'})
+    assert sorted(list_lines(finding)) == ["Value.debug: 1 -> true", "Value.retries: 2 -> 3"]
+
+
 def test_moved_element_hides_no_edit_inside_it() -> None:
     def build(*behaviors: tuple[str, str]) -> Properties:
         items = [{"PathPattern": path, "ViewerProtocolPolicy": policy} for path, policy in behaviors]
