@@ -84,7 +84,7 @@ def test_list_with_a_recorded_mask_is_revertible_only_if_more_differs(
 
 def test_live_value_stays_masked_where_cdkd_masked_it() -> None:
     declared = build_task(build_container("app", User="app"))
-    resource = WatchedResource("cdkd", build_record("Task", TYPE), {})
+    resource = WatchedResource("cdkd", make_record(TYPE, logical_id="Task", physical_id="task"), {})
     resource.deploy(declared, build_task(build_container("app", User="***")))
 
     (finding,) = resource.rate(build_task(build_container("app", User="planted")))
