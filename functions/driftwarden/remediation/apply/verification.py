@@ -14,7 +14,6 @@ from typing import Any, NamedTuple
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.compare.split import find_differences
-from driftwarden.compare.unsafe import add_unsafe_values
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
@@ -22,6 +21,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceSt
 from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.remediation.write.scope import find_side_effects, list_written_paths
+from driftwarden.scan.resource.expected import ExpectedState
 from driftwarden.secrets import ResolvedBaseline, build_finding
 from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
@@ -148,10 +148,9 @@ class WriteVerifier:
         return get_element(self.record.resource_type, properties, path)
 
     def _find_drift(self, live: Properties) -> list[Difference]:
-        """Compare as a scan does, which reports an unsafe value even if the baseline has it."""
-        baseline = self.baseline.values
-        differences = find_differences(self.record, baseline, live, self.context)
-        return add_unsafe_values(differences, self.record, baseline, live, self.context)
+        """Return what a scan would report, without the values that other stacks declare."""
+        expected = ExpectedState(record=self.record, baseline=self.baseline)
+        return [item for item in expected.compare(live, self.context) if not item.suppression]
 
     def _redact(self, difference: Difference) -> Finding:
         return build_finding(difference, self.baseline, self.record)

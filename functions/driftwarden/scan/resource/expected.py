@@ -65,7 +65,11 @@ class ExpectedState:
     def compare(
         self, live: Properties, context: ComparisonContext, decisions: list[PathDecision] | None = None
     ) -> list[Difference]:
-        """Return the differences from the live properties, and replace the content of `decisions`."""
+        """Return the differences from the live properties, and replace the content of `decisions`.
+
+        A scan, the `compare` command and the check after a revert all use this. A value that another stack
+        declares has a `suppression`.
+        """
         if decisions is not None:
             rule = "The live value equals the template; only the value that cdkd captured differs."
             paths = self.record.template_paths

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
@@ -10,7 +11,7 @@ import pytest
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.errors import UpdateFailed, UpdateInProgress
-from driftwarden.core.model import ResourceState
+from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, SourceKind, StackRef
 from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.plan.items import _MaskedLookup
 from driftwarden.remediation.write import update as update_module
@@ -77,6 +78,43 @@ def test_list_between_its_old_and_new_value_is_no_contradiction(
     )
     check = verifier.verify({"VPCSecurityGroups": after})
     assert (bool(check.remaining), check.is_contradicted) == (True, is_contradicted)
+
+
+@pytest.mark.parametrize(("declared_role", "remaining"), [("app", []), ("other", [("Policies", "logs")])])
+def test_value_that_another_stack_declares_does_not_remain_after_a_removal(
+    monkeypatch: pytest.MonkeyPatch, declared_role: str, remaining: list[tuple[str, ...]]
+) -> None:
+    statement = {"Effect": "Allow", "Action": "logs:PutLogEvents", "Resource": "*"}
+    policy = {"PolicyName": "logs", "PolicyDocument": {"Statement": [statement]}}
+    declaration = ForeignResource(
+        stack=StackRef("Team", "r", SourceKind.CLOUDFORMATION),
+        logical_id="Logs",
+        resource_type="AWS::IAM::Policy",
+        physical_id="logs",
+        properties={**policy, "Roles": [declared_role]},
+    )
+
+    class Team(OtherStacks):
+        def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
+            if declaration.resource_type in type_names:
+                yield declaration
+
+    record = make_resource("IAM::Role", "app", RoleName="app")
+    live = {"RoleName": "app", "Policies": [policy]}
+    monkeypatch.setattr("driftwarden.remediation.apply.verification.build_finding", lambda item, *_: item)
+    baseline: Any = SimpleNamespace(values=record.properties)
+    paths = frozenset({("Policies", "logs")})
+    verifier = WriteVerifier(
+        record=record,
+        baseline=baseline,
+        context=replace(make_context(record), other_stacks=Team()),
+        before=live,
+        desired=record.properties,
+        drifted=paths,
+        sent=frozenset(),
+        removed=paths,
+    )
+    assert [item.path for item in verifier.verify(live).remaining] == remaining
 
 
 STACK = make_context(
