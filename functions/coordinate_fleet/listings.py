@@ -37,7 +37,7 @@ from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY, build_fleet_key, build_run_key
 from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.event_history import EventHistory, Record
+from driftwarden.scan.cloudtrail.event_history import EventHistory, TrailRecord
 from driftwarden.scan.cloudtrail.event_sources import get_event_region
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.unmanaged.creations import join_windows, list_creations
@@ -247,9 +247,11 @@ def _read_event_history(
         windows: set[Window] = set()
         is_global_only = not fleet.selects_region(place.region)
 
-        def note_creations(record: Record) -> None:
+        def note_creations(trail_record: TrailRecord) -> None:
             if fleet.reports_unmanaged:
-                windows.update(item.window for item in list_creations(record, is_global_only=is_global_only))
+                windows.update(
+                    item.window for item in list_creations(trail_record, is_global_only=is_global_only)
+                )
 
         marks = read_marks(
             EventHistory(clients[place.account], deadline), *place, stored.get(place), note_creations

@@ -20,7 +20,7 @@ from driftwarden.core.model import SourceKind, StackId
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, describe_deployment
 from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.fleet.deployment.watched import WatchedStacks
-from driftwarden.gate.client import PlanRecord
+from driftwarden.gate.client import PlanStatus
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.scan.settings import ScanSettings
@@ -345,7 +345,7 @@ class SmokeRun:
         return found
 
     @step("The request or its approval")
-    def _revert(self) -> PlanRecord:
+    def _revert(self) -> PlanStatus:
         self._create_access()
         if not (findings := list(self._find_edits().values())):
             raise DriftwardenError("The scanner found nothing to revert.")

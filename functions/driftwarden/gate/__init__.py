@@ -34,5 +34,5 @@ Where to look:
     revalidation, executor, verification: How that is applied with `driftwarden.remediation`, and checked.
     iam/: The check of a plan against the revert role, and the session policy of each write.
     messages/: What approvers read.
-    client, record_text: The `driftwarden revert` commands use these.
+    client, status_text: The `driftwarden revert` commands use these.
 """

@@ -74,7 +74,7 @@ class RequestSummary(LenientModel):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PlanRecord:
+class PlanStatus:
     """A plan and its latest run. If it has no run, `number` is 0 and `status` is empty."""
 
     plan: PlanDocument
@@ -216,7 +216,7 @@ class ApprovalClient:
                 return RunStatus.EXPIRED.value
         return "open"
 
-    def get_plan_record(self, id_or_name: str) -> PlanRecord:
+    def get_plan_status(self, id_or_name: str) -> PlanStatus:
         """Load a plan with the status, decision and outcome of its latest run.
 
         Args:
@@ -241,7 +241,7 @@ class ApprovalClient:
 
         open_findings = audit_store.get_open_findings(plan.plan)
         if not number:
-            return PlanRecord(
+            return PlanStatus(
                 plan=plan,
                 number=0,
                 execution="",
@@ -254,7 +254,7 @@ class ApprovalClient:
         failure = ""
         if run.get("error") or run.get("cause"):
             failure = _get_failure_cause(run)
-        return PlanRecord(
+        return PlanStatus(
             plan=plan,
             number=number,
             execution=run["executionArn"],

@@ -11,7 +11,7 @@ from typing import Final
 from driftwarden.core.formatting.timestamps import Window, shift_timestamp
 from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, parse_write_event
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name, is_invoked_by
-from driftwarden.scan.cloudtrail.event_history import Record
+from driftwarden.scan.cloudtrail.event_history import TrailRecord
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,25 +100,29 @@ class Creation:
         return self.event.time, shift_timestamp(self.event.time)
 
 
-def list_creations(record: Record, *, is_global_only: bool = False) -> list[Creation]:
+def list_creations(trail_record: TrailRecord, *, is_global_only: bool = False) -> list[Creation]:
     """List the resources that a call has created, unless an AWS service made them for itself.
 
     Names, tags and user agents decide nothing, because a caller chooses them.
 
     Args:
-        record: Any CloudTrail record.
+        trail_record: Any CloudTrail record.
         is_global_only: Omit regional resources, because the fleet does not select the record's region.
     """
-    if record.get("errorCode") or not get_field(record, "eventTime") or _is_service_owned(record):
+    if (
+        trail_record.get("errorCode")
+        or not get_field(trail_record, "eventTime")
+        or _is_service_owned(trail_record)
+    ):
         return []
-    service = get_field(record, "eventSource").partition(".")[0]
-    operation = f"{service}:{get_operation_name(record)}"
+    service = get_field(trail_record, "eventSource").partition(".")[0]
+    operation = f"{service}:{get_operation_name(trail_record)}"
     for name, created in _SELECTORS:
         if re.fullmatch(created.operations, operation) and (is_global_type(name) or not is_global_only):
-            ids = _list_ids(record, created)
+            ids = _list_ids(trail_record, created)
             if not ids and is_global_type(name) and created is not _RENAMED_USER:
                 ids = [""]
-            event = parse_write_event(record)
+            event = parse_write_event(trail_record)
             return [Creation(name, physical_id, event) for physical_id in ids]
     return []
 
@@ -139,13 +143,16 @@ def join_windows(windows: Iterable[Window]) -> list[Window]:
     return joined
 
 
-def _is_service_owned(record: Record) -> bool:
-    is_aws_managed_key = get_field(record, "responseElements", "keyMetadata", "keyManager") == "AWS"
-    return is_aws_managed_key or is_invoked_by(record, _OWNING_SERVICES)
+def _is_service_owned(trail_record: TrailRecord) -> bool:
+    is_aws_managed_key = get_field(trail_record, "responseElements", "keyMetadata", "keyManager") == "AWS"
+    return is_aws_managed_key or is_invoked_by(trail_record, _OWNING_SERVICES)
 
 
-def _list_ids(record: Record, created: CreatedType) -> list[str]:
-    parts = {"request": record.get("requestParameters"), "response": record.get("responseElements")}
+def _list_ids(trail_record: TrailRecord, created: CreatedType) -> list[str]:
+    parts = {
+        "request": trail_record.get("requestParameters"),
+        "response": trail_record.get("responseElements"),
+    }
     for path in created.id_paths.split():
         if ids := list(_iter_texts(parts, path.lower().split("."))):
             return ids

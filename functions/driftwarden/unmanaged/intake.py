@@ -121,10 +121,10 @@ def _search_windows(watchlist: Watchlist, events: EventHistory, region: str) -> 
     for start, end in reversed(join_windows(watchlist.windows)):
         unread_until = end
         try:
-            for record in events.iter_records(region, (start, end)):
-                at = get_field(record, "eventTime")
+            for trail_record in events.iter_records(region, (start, end)):
+                at = get_field(trail_record, "eventTime")
                 if start <= at < end:
-                    search.creations += list_creations(record, is_global_only=watchlist.is_global_only)
+                    search.creations += list_creations(trail_record, is_global_only=watchlist.is_global_only)
                     unread_until = shift_timestamp(at)  # The newest record comes first.
         except EventHistoryError as error:
             search.unread.append((start, unread_until))

@@ -7,7 +7,7 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, GateError
-from driftwarden.gate.client import ApprovalClient, PlanRecord
+from driftwarden.gate.client import ApprovalClient, PlanStatus
 from driftwarden.remediation.model.status import RevertStatus
 from scripts.polling import poll, retry
 from scripts.smoke.names import RunNames
@@ -19,7 +19,7 @@ _REVERT_SECONDS: Final = 2700
 """The approval gate waits up to 30 minutes for CloudTrail."""
 
 
-def revert_findings(clients: Clients, names: RunNames, findings: Sequence[str]) -> PlanRecord:
+def revert_findings(clients: Clients, names: RunNames, findings: Sequence[str]) -> PlanStatus:
     """Request and approve a revert of the findings with these ids, and wait until its run has ended.
 
     Raises:
@@ -34,12 +34,12 @@ def revert_findings(clients: Clients, names: RunNames, findings: Sequence[str]) 
     plan_id = response["planId"]
     # The run needs a moment until it waits for a decision.
     retry(lambda: approver.decide(plan_id, "approve", reason="smoke test"), GateError, _RETRY_SECONDS)
-    poll(lambda: approver.get_plan_record(plan_id).status != "RUNNING", _REVERT_SECONDS)
-    return approver.get_plan_record(plan_id)
+    poll(lambda: approver.get_plan_status(plan_id).status != "RUNNING", _REVERT_SECONDS)
+    return approver.get_plan_status(plan_id)
 
 
 def check_reverted(
-    record: PlanRecord, logical_id: str, read: Callable[[], str], expected: str, seconds: float
+    record: PlanStatus, logical_id: str, read: Callable[[], str], expected: str, seconds: float
 ) -> Result:
     """Check the result of one resource of a revert, and wait until `read` returns its deployed value."""
     if refused := [entry for entry in record.plan.plan.refused if entry.logical_id == logical_id]:

@@ -12,10 +12,10 @@ import pytest
 from driftwarden.core.errors import UpdateFailed, UsageError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.gate.client import PlanRecord
+from driftwarden.gate.client import PlanStatus
 from driftwarden.gate.documents import PlanDocument, RunOutcome
 from driftwarden.gate.messages import review
-from driftwarden.gate.record_text import render_plan_record
+from driftwarden.gate.status_text import render_plan_status
 from driftwarden.remediation.apply import writer
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.state.keys import StateKeys
@@ -229,7 +229,7 @@ def test_plan_record_gives_the_reason_for_a_partial_revert(
     gate.drift("Orders", seconds=7)
     gate.verify(plan)
     assert gate.notify(plan)["ending"] == "partiallyReverted"
-    record = PlanRecord(
+    record = PlanStatus(
         plan=PlanDocument.model_validate(*gate.list_documents("plans")),
         number=1,
         execution="run",
@@ -237,4 +237,4 @@ def test_plan_record_gives_the_reason_for_a_partial_revert(
         decision=None,
         outcome=RunOutcome.model_validate(*gate.list_documents("outcomes")),
     )
-    assert reason in "\n".join(render_plan_record(record))
+    assert reason in "\n".join(render_plan_status(record))

@@ -19,7 +19,7 @@ from driftwarden.core.errors import ConfigurationError, GateError, UnknownPlan
 from driftwarden.fleet.deployment.lookup import Deployment
 from driftwarden.fleet.deployment.region_search import DescribedStack
 from driftwarden.gate.audit_store import AuditStore
-from driftwarden.gate.client import ApprovalClient, GateResources, PlanRecord
+from driftwarden.gate.client import ApprovalClient, GateResources, PlanStatus
 from driftwarden.gate.documents import Decision, RunOutcome
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.run_names import build_run_name
@@ -208,7 +208,7 @@ def load_record(
     has_ended: bool = False,
     reference: str = PLAN.plan_id[:12],
     **run: str,
-) -> PlanRecord:
+) -> PlanStatus:
     """Load a plan with one run. `has_ended` is about its findings, and `run` has fields of the execution."""
     name = run.get("name", RUN_NAME)
     store = AuditStore(MemoryBucket())
@@ -232,7 +232,7 @@ def load_record(
         patch("driftwarden.gate.client.AuditStore", return_value=store),
         patch.object(store, "get_ended_findings", return_value=EndedFindings({}, has_ended)),
     ):
-        return client.get_plan_record(reference)
+        return client.get_plan_status(reference)
 
 
 @table(
@@ -274,7 +274,7 @@ def test_plan_without_a_run_has_no_execution() -> None:
     service.describe_execution.side_effect = LookupError()
     client = ApprovalClient(clients=clients, gate_resources=GateResources(reports="reports", **MACHINES))
     with patch("driftwarden.gate.client.AuditStore", return_value=store):
-        record = client.get_plan_record(PLAN.plan_id)
+        record = client.get_plan_status(PLAN.plan_id)
     assert (record.number, record.execution, record.status, record.request) == (0, "", "", None)
 
 

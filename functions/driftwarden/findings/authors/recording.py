@@ -13,7 +13,7 @@ from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import Path, SeverityLevel, SourceKind
-from driftwarden.findings.authors.waiting import can_wait_for_author, is_record_late
+from driftwarden.findings.authors.waiting import can_wait_for_author, is_trail_record_late
 from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, Author, AuthorState
 from driftwarden.findings.model.finding import FindingState, Revision, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
@@ -180,7 +180,7 @@ class _AuthorTracker:
         """Set `is_pending` and `can_wait`. A deletion or a critical edit does not wait."""
         is_urgent = finding.kind is Kind.DELETED or revision.level is SeverityLevel.CRITICAL
         can_wait = not is_urgent and can_wait_for_author(revision, self._before, self._evidence)
-        is_pending = can_wait or is_record_late(revision, self._document.finished_at)
+        is_pending = can_wait or is_trail_record_late(revision, self._document.finished_at)
         if self._event_history is None or self._document.destroyed:
             is_pending = revision.is_pending  # Only a lookup can show that the author is unknown.
         if is_pending and revision.author and not revision.author.writers:

@@ -46,11 +46,11 @@ def can_wait_for_author(revision: Revision, before: FindingHistory, evidence: Sc
     return next_scan_within <= _HOURLY_INTERVAL
 
 
-def is_record_late(revision: Revision, now: str) -> bool:
+def is_trail_record_late(revision: Revision, now: str) -> bool:
     """Return whether CloudTrail does not show an edit yet, and it is too early to call that unknown."""
     if revision.author is None:
         return False
-    return revision.author.lacks_record and not has_elapsed(revision.seen_at, now, EVENT_HISTORY_LAG)
+    return revision.author.lacks_trail_record and not has_elapsed(revision.seen_at, now, EVENT_HISTORY_LAG)
 
 
 def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:

@@ -152,10 +152,10 @@ class Author:
         return actor
 
     @property
-    def lacks_record(self) -> bool:
+    def lacks_trail_record(self) -> bool:
         """Whether a later lookup may find the write, because CloudTrail shows none of the property yet."""
-        has_record = any(writer.certainty != "resource only" for writer in self.writers)
-        return self.state is AuthorState.PENDING and not has_record and self.lookup_error != "denied"
+        has_trail_record = any(writer.certainty != "resource only" for writer in self.writers)
+        return self.state is AuthorState.PENDING and not has_trail_record and self.lookup_error != "denied"
 
     @property
     def predates_scans(self) -> bool:
@@ -175,7 +175,7 @@ class Author:
             return MissingAuthor(reason=self.doubt)
         if is_initial or self.predates_scans:
             return MissingAuthor(reason="the edit was made before the first scan")
-        if is_recent and self.lacks_record:
+        if is_recent and self.lacks_trail_record:
             return MissingAuthor(reason="CloudTrail can be 15 minutes late", is_late=True)
         return MissingAuthor(reason=self.doubt)
 
@@ -185,7 +185,7 @@ class Author:
         if self.confirmed_role:
             return f"role {self.role} (confirmed)"
         text = f"unknown, because {self.doubt}"
-        if self.lacks_record:
+        if self.lacks_trail_record:
             text = f"not known yet, because {self.doubt}"
         if self.writers:
             names = sorted(writer.name for writer in self.writers)

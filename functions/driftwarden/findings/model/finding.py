@@ -358,7 +358,7 @@ class TrackedFinding:
     def is_author_late(self) -> bool:
         """Whether the last scan came too early for CloudTrail to show who wrote an open finding's value."""
         author = self.attribution.author
-        if not (self.is_open and author and author.lacks_record):
+        if not (self.is_open and author and author.lacks_trail_record):
             return False
         if author.lookup_error or author.predates_scans:
             return False

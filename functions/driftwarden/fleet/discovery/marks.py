@@ -27,9 +27,9 @@ from driftwarden.core.formatting.timestamps import (
 )
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.scan.cloudtrail.attribution.operations import is_configuration_change
-from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, Record
+from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, TrailRecord
 from driftwarden.scan.cloudtrail.event_sources import get_source_region, list_written_sources
-from driftwarden.scan.cloudtrail.marks import RegionMarks, list_record_marks
+from driftwarden.scan.cloudtrail.marks import RegionMarks, list_write_marks
 
 _MAX_PAUSES: Final = 5
 """Limits the windows of each service, because every scanner loads the marks of all regions."""
@@ -46,7 +46,7 @@ def read_marks(
     account: str,
     region: str,
     previous: RegionMarks | None,
-    observe: Callable[[Record], None] = lambda _: None,
+    observe: Callable[[TrailRecord], None] = lambda _: None,
 ) -> RegionMarks:
     """Add the writes since the previous run. A failed or incomplete read is returned in `problem`.
 
@@ -64,10 +64,10 @@ def read_marks(
     collector = _WriteCollector(before, now)
     problem = ""
     try:
-        for record in history.iter_records(region, (since, shift_timestamp(until))):
-            observe(record)
-            if is_configuration_change(record):
-                collector.add(record)
+        for trail_record in history.iter_records(region, (since, shift_timestamp(until))):
+            observe(trail_record)
+            if is_configuration_change(trail_record):
+                collector.add(trail_record)
     except (EventHistoryError, DriftwardenError) as error:
         problem = str(error)
     seen_at = format_precise_timestamp(datetime.now(UTC))
@@ -114,20 +114,20 @@ class _WriteCollector:
         self._next_window_start = format_timestamp(now - EVENT_HISTORY_LAG)
         self._readable_until = format_timestamp(now - _READ_LAG)
 
-    def add(self, record: Record) -> None:
+    def add(self, trail_record: TrailRecord) -> None:
         """Add one write. Raises EventHistoryError if its service is unknown."""
-        at = str(record.get("eventTime", self._now))
-        event_id = str(record.get("eventID") or "")
+        at = str(trail_record.get("eventTime", self._now))
+        event_id = str(trail_record.get("eventID") or "")
         key = event_id
         if at > self._readable_until:
             # This run's scan may not see a recent write yet, so the write counts as new again later.
             key = f"{event_id} recent"
         if key not in self._known_ids:
-            self.written_services |= list_record_marks(record)
+            self.written_services |= list_write_marks(trail_record)
 
-        for source in list_written_sources(record):
+        for source in list_written_sources(trail_record):
             self.windows.setdefault(source, set()).add((at, shift_timestamp(at)))
-        if not record.get("eventSource") or len(self.windows) > _MAX_SERVICES:
+        if not trail_record.get("eventSource") or len(self.windows) > _MAX_SERVICES:
             raise EventHistoryError("CloudTrail has writes to unknown services")
         if event_id and at >= self._next_window_start:
             self.event_ids.append(key)

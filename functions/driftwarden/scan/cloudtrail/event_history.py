@@ -36,7 +36,7 @@ REQUEST_INTERVAL_SECONDS: Final = 1.0
 _MAX_NAME_SEARCHES: Final = 15
 EVENT_RETENTION: Final = timedelta(days=90)
 
-Record = Mapping[str, Any]
+TrailRecord = Mapping[str, Any]
 """A CloudTrail record. Its request parameters can contain secrets, so it is never stored."""
 
 
@@ -74,7 +74,7 @@ class EventHistory:
         self._deadline = deadline
         self._load_marks = load_marks
         self._read_windows: dict[str, list[Window]] = defaultdict(list)
-        self._records: dict[str, dict[str, Record]] = defaultdict(dict)
+        self._trail_records: dict[str, dict[str, TrailRecord]] = defaultdict(dict)
         self._name_searches: set[tuple[str, Window]] = set()
         self.error: EventHistoryError | None = None
         self._next_request = 0.0
@@ -82,13 +82,13 @@ class EventHistory:
 
     def iter_writes(
         self, region: str, window: Window, max_pages: int = MAX_PAGES, name: str = ""
-    ) -> Iterator[Record]:
+    ) -> Iterator[TrailRecord]:
         """Like `iter_records`, but yield only the changes of a configuration."""
         return filter(is_configuration_change, self.iter_records(region, window, max_pages, name))
 
     def iter_records(
         self, region: str, window: Window, max_pages: int = MAX_PAGES, name: str = ""
-    ) -> Iterator[Record]:
+    ) -> Iterator[TrailRecord]:
         """Yield the calls that a region logged as writes in a window, newest first.
 
         Args:
@@ -128,7 +128,7 @@ class EventHistory:
         names: Iterable[str] = (),
         max_pages: int = MAX_PAGES,
         skips_latest: bool = False,
-    ) -> tuple[list[Record], bool]:
+    ) -> tuple[list[TrailRecord], bool]:
         """Return the writes that can concern a resource type, without reading any time twice.
 
         The times at which a run saw no write to the type's service are skipped too.
@@ -166,8 +166,16 @@ class EventHistory:
             self._search_by_name(service_region, window, names)
 
         start, end = window
-        records = [record for event_region in regions for record in self._records[event_region].values()]
-        in_window = [record for record in records if start <= record.get("eventTime", start) < end]
+        trail_records = [
+            trail_record
+            for event_region in regions
+            for trail_record in self._trail_records[event_region].values()
+        ]
+        in_window = [
+            trail_record
+            for trail_record in trail_records
+            if start <= trail_record.get("eventTime", start) < end
+        ]
         return in_window, is_complete
 
     def _search_by_name(self, region: str, window: Window, names: Iterable[str]) -> None:
@@ -180,8 +188,8 @@ class EventHistory:
     def _collect(self, region: str, window: Window, max_pages: int, name: str = "") -> bool:
         """Keep the records of a search in memory, and return whether it was complete."""
         try:
-            for record in self.iter_writes(region, window, max_pages, name):
-                self._records[region][str(record.get("eventID") or record)] = record
+            for trail_record in self.iter_writes(region, window, max_pages, name):
+                self._trail_records[region][str(trail_record.get("eventID") or trail_record)] = trail_record
         except _BudgetExceededError:
             return False
         return True
@@ -211,12 +219,12 @@ class EventHistory:
             raise self.error from error
 
 
-def _parse_record(event: Mapping[str, Any]) -> Record:
+def _parse_record(event: Mapping[str, Any]) -> TrailRecord:
     """Decode an event's record. If it is malformed, the event's summary still names the call."""
     with suppress(ValueError, RecursionError):
-        record = json.loads(event.get("CloudTrailEvent", ""))
-        if isinstance(record, dict):
-            return record
+        trail_record = json.loads(event.get("CloudTrailEvent", ""))
+        if isinstance(trail_record, dict):
+            return trail_record
     return {
         "eventID": event.get("EventId"),
         "eventSource": event.get("EventSource"),

@@ -121,13 +121,13 @@ def list_event_sources(resource_type: str) -> frozenset[str]:
     return frozenset({get_event_source(resource_type), *map(_to_event_source, prefixes)})
 
 
-def list_written_sources(record: Mapping[str, Any]) -> set[str]:
+def list_written_sources(trail_record: Mapping[str, Any]) -> set[str]:
     """Return a record's `eventSource`, and those that it reaches through Cloud Control or the tagging API.
 
     `CLOUD_CONTROL` is returned only for a request without a type name, which can write to any service.
     """
-    service = str(record.get("eventSource")).removesuffix(_SUFFIX)
-    request = record.get("requestParameters")
+    service = str(trail_record.get("eventSource")).removesuffix(_SUFFIX)
+    request = trail_record.get("requestParameters")
     sources = {_to_event_source(service)}
     if service == "tagging":
         for text in iter_strings(request):
@@ -136,7 +136,7 @@ def list_written_sources(record: Mapping[str, Any]) -> set[str]:
     if service in ("cloudcontrolapi", "cloudformation"):
         for resource_type in iter_strings(get_value(request, ("typeName",))):
             sources.add(get_event_source(resource_type))
-    if _MULTI_REGION_MARKER in str(record.get("eventName")):
+    if _MULTI_REGION_MARKER in str(trail_record.get("eventName")):
         sources.add(_to_event_source(_MULTI_REGION_PSEUDO_SERVICE))
 
     if len(sources) > 1:

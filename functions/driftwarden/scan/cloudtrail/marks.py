@@ -88,14 +88,14 @@ class RegionMarks(LenientModel):
         return subtract_windows((start, end), writes)
 
 
-def list_record_marks(record: Mapping[str, Any]) -> set[str]:
+def list_write_marks(trail_record: Mapping[str, Any]) -> set[str]:
     """Return the marks that a configuration change sets."""
-    if not is_routine_ec2_call(record):
-        return list_written_sources(record)
-    marks = _list_id_marks(record.get("requestParameters"))
+    if not is_routine_ec2_call(trail_record):
+        return list_written_sources(trail_record)
+    marks = _list_id_marks(trail_record.get("requestParameters"))
     # A request can name only a part of an instance, such as a network interface, whose id no stack records.
     # So mark all instances, unless the caller is an AWS service that changes only its own.
-    if not is_invoked_by(record, EC2_MANAGERS):
+    if not is_invoked_by(trail_record, EC2_MANAGERS):
         marks.add(_ANY_INSTANCE)
     return marks
 

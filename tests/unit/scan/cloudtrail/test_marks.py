@@ -12,7 +12,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.fleet.discovery.marks import read_marks
 from driftwarden.scan.cloudtrail.attribution.operations import is_configuration_change
-from driftwarden.scan.cloudtrail.marks import RegionMarks, list_record_marks, list_resource_marks
+from driftwarden.scan.cloudtrail.marks import RegionMarks, list_resource_marks, list_write_marks
 
 SQS = "sqs.amazonaws.com"
 RESOURCES = {
@@ -57,7 +57,7 @@ def test_ec2_write_marks_only_what_it_can_change(
         "userIdentity": {"invokedBy": f"{caller}.amazonaws.com"} if caller else {},
         "requestParameters": parameters,
     }
-    marks = list_record_marks(record) if is_configuration_change(record) else set()
+    marks = list_write_marks(record) if is_configuration_change(record) else set()
     resources = (
         ResourceState(logical_id=name, resource_type=f"AWS::EC2::{name}", physical_id=text, properties=values)
         for name, (text, values) in RESOURCES.items()

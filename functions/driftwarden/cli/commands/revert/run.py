@@ -21,7 +21,7 @@ from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.gate.client import ApprovalClient
 from driftwarden.gate.documents import shorten_id
 from driftwarden.gate.messages.fields import build_stack_fields
-from driftwarden.gate.record_text import render_plan_record, render_requests, serialize_plan_record
+from driftwarden.gate.status_text import render_plan_status, render_requests, serialize_plan_status
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.selection import search_stacks
@@ -57,8 +57,8 @@ def show_plan(options: PlanOptions) -> int:
     """Print a plan and its status."""
     gate = _GateSession(options)
     _refuse_finding_id(gate.client, options)
-    record = gate.client.get_plan_record(options.plan_id)
-    gate.print_result(serialize_plan_record(record), render_plan_record(record))
+    plan_status = gate.client.get_plan_status(options.plan_id)
+    gate.print_result(serialize_plan_status(plan_status), render_plan_status(plan_status))
     return SUCCESS
 
 
@@ -74,18 +74,18 @@ def approve_plan(options: DecisionOptions) -> int:
     """Print a plan and approve it, unless the user declines in a terminal."""
     gate = _GateSession(options)
     _refuse_finding_id(gate.client, options)
-    record = gate.client.get_plan_record(options.plan_id)
-    for line in render_plan_record(record):
+    plan_status = gate.client.get_plan_status(options.plan_id)
+    for line in render_plan_status(plan_status):
         gate.out.print_line(line)
     if sys.stdin.isatty() and not gate.out.confirm("Approve this plan?"):
         gate.out.print_line("No decision was sent.")
         return FAILED
 
-    response = gate.client.decide(record.plan.plan_id, "approve", reason=options.reason)
+    response = gate.client.decide(plan_status.plan.plan_id, "approve", reason=options.reason)
     message = "Approved."
     if response["missing"]:
         message += f" It needs {format_count(response['missing'], 'more approval')}."
-    message += f" Follow it: {_format_command(options, 'show', shorten_id(record.plan.plan_id))}"
+    message += f" Follow it: {_format_command(options, 'show', shorten_id(plan_status.plan.plan_id))}"
     gate.print_result(response, [message])
     return SUCCESS
 

@@ -47,7 +47,7 @@ from driftwarden.scan.cloudtrail.event_history import (
     EventHistory,
     EventHistoryError,
     LookupDeniedError,
-    Record,
+    TrailRecord,
 )
 
 _READ_LAG: Final = timedelta(minutes=2)
@@ -202,31 +202,37 @@ class AuthorFinder:
     ) -> Author:
         resource = self.state.records[subject.logical_id]
         declaration = get_declaration_or_empty(resource.resource_type)
-        records, is_complete = _list_resource_writes(
+        trail_records, is_complete = _list_resource_writes(
             self.events, self.state, subject.logical_id, (query.after, until), skips_latest=skips_latest
         )
 
         effects = []
         revision = None
-        for record in records:
-            effect = find_effect(record, resource, subject.path, query)
+        for trail_record in trail_records:
+            effect = find_effect(trail_record, resource, subject.path, query)
             if effect is Effect.SAME_VALUE:
-                revision = revision or find_revision(record, declaration, subject.path)
+                revision = revision or find_revision(trail_record, declaration, subject.path)
             if effect is not Effect.UNRELATED:
-                effects.append((record, effect))
+                effects.append((trail_record, effect))
         if revision:
-            registrations, has_registration = self._list_registrations(resource, revision, records, query)
-            effects += [(record, Effect.INDIRECT) for record in registrations]
+            registrations, has_registration = self._list_registrations(
+                resource, revision, trail_records, query
+            )
+            effects += [(trail_record, Effect.INDIRECT) for trail_record in registrations]
             is_complete = is_complete and has_registration
 
         # A possible write is rated again, because a record that shows the value rules it out.
-        possible = [record for record, effect in effects if effect is Effect.POSSIBLE]
-        known = [writer for writer in known if not any(_is_record_of(writer, record) for record in possible)]
-        writes = _list_unlogged_writes(known, records, query)
-        for record, effect in effects:
+        possible = [trail_record for trail_record, effect in effects if effect is Effect.POSSIBLE]
+        known = [
+            writer
+            for writer in known
+            if not any(_is_write_of(writer, trail_record) for trail_record in possible)
+        ]
+        writes = _list_unlogged_writes(known, trail_records, query)
+        for trail_record, effect in effects:
             # The stack's own deploy is no writer, unless it wrote exactly this value.
-            if effect is Effect.SAME_VALUE or not self._is_deploy(record, resource, subject.path):
-                event = parse_write_event(record)
+            if effect is Effect.SAME_VALUE or not self._is_deploy(trail_record, resource, subject.path):
+                event = parse_write_event(trail_record)
                 # A malformed record has no time, so it may be the last one.
                 writes.append(PropertyWrite(event.time or until, self._to_writer(event), effect))
         search = Search(
@@ -242,12 +248,14 @@ class AuthorFinder:
         self,
         resource: ResourceState,
         revision: ResourceRevision,
-        records: Sequence[Record],
+        trail_records: Sequence[TrailRecord],
         query: AuthorQuery,
-    ) -> tuple[list[Record], bool]:
+    ) -> tuple[list[TrailRecord], bool]:
         """Return the records that may have chosen the content of a revision, and whether none is missing."""
-        registrations = revision.list_earlier_registrations(self._list_unreleased(resource, records, query))
-        own = revision.find_registration(records)
+        registrations = revision.list_earlier_registrations(
+            self._list_unreleased(resource, trail_records, query)
+        )
+        own = revision.find_registration(trail_records)
         is_complete = True
         if own is None and revision.is_implicit:
             # No scan shows a revision that nothing runs yet, so it can be older than the last scan.
@@ -264,32 +272,34 @@ class AuthorFinder:
         return [own, *registrations], True
 
     def _list_unreleased(
-        self, resource: ResourceState, records: Sequence[Record], query: AuthorQuery
-    ) -> list[Record]:
+        self, resource: ResourceState, trail_records: Sequence[TrailRecord], query: AuthorQuery
+    ) -> list[TrailRecord]:
         """Return the records that can have registered a revision which no scan has shown."""
         start = query.after
         if query.skipped_after and query.skipped_after < start:
             start = query.skipped_after
             # A skipped revision is common, so an unfinished search does not put the author in doubt.
-            records, _ = self.events.list_writes(
+            trail_records, _ = self.events.list_writes(
                 resource.resource_type,
                 self.state.ref.region,
                 (start, shift_timestamp(query.seen_at)),
                 max_pages=_LONG_SEARCH_PAGES,
             )
-        return [record for record in records if get_field(record, "eventTime") > start]
+        return [
+            trail_record for trail_record in trail_records if get_field(trail_record, "eventTime") > start
+        ]
 
-    def _is_deploy(self, record: Record, resource: ResourceState, path: Path) -> bool:
+    def _is_deploy(self, trail_record: TrailRecord, resource: ResourceState, path: Path) -> bool:
         """Return whether a write is part of the stack's last deploy, or of one before it."""
-        if get_field(record, "eventTime") > _get_deployment_time(self.state):
+        if get_field(trail_record, "eventTime") > _get_deployment_time(self.state):
             return False
-        if is_invoked_by(record, "cloudformation"):
+        if is_invoked_by(trail_record, "cloudformation"):
             return True
         if self.state.ref.source is not SourceKind.CDKD:
             return False
         # cdkd deploys with ordinary API calls, so only the declared value sets them apart.
         declared = build_query(path, get_value(resource.properties, path), None, after="", seen_at=self.now)
-        return find_effect(record, resource, path, declared) is Effect.SAME_VALUE
+        return find_effect(trail_record, resource, path, declared) is Effect.SAME_VALUE
 
     def _is_new(self, query: AuthorQuery) -> bool:
         """Return whether the search reaches a time without the value. An update of a stack can keep drift."""
@@ -329,7 +339,7 @@ def _is_role(writer: Writer, role: str) -> bool:
 
 
 def _list_unlogged_writes(
-    known: Sequence[Writer], records: Sequence[Record], query: AuthorQuery
+    known: Sequence[Writer], trail_records: Sequence[TrailRecord], query: AuthorQuery
 ) -> list[PropertyWrite]:
     """Return the writes of the `known` writers that no record can rate again."""
     effects = {certainty: effect for effect, certainty in CERTAINTY_BY_EFFECT.items()}
@@ -337,14 +347,16 @@ def _list_unlogged_writes(
     for writer in known:
         if writer.is_earlier:
             writes.append(PropertyWrite(writer.time, writer, Effect.INDIRECT))
-        elif not any(_is_record_of(writer, record) for record in records):
+        elif not any(_is_write_of(writer, trail_record) for trail_record in trail_records):
             # The last scan has not seen this write, even if it is shortly before that scan.
             writes.append(PropertyWrite(query.seen_at, writer, effects[writer.certainty]))
     return writes
 
 
-def _is_record_of(writer: Writer, record: Record) -> bool:
-    return record.get("eventTime") == writer.time and writer.url.endswith("/" + get_field(record, "eventID"))
+def _is_write_of(writer: Writer, trail_record: TrailRecord) -> bool:
+    return trail_record.get("eventTime") == writer.time and writer.url.endswith(
+        "/" + get_field(trail_record, "eventID")
+    )
 
 
 def _has_same_value(tracked: TrackedFinding, finding: Finding) -> bool:
@@ -379,7 +391,7 @@ class AuthorCache:
 
 def _list_resource_writes(
     events: EventHistory, state: StackState, logical_id: str, times: tuple[str, str], *, skips_latest: bool
-) -> tuple[list[Record], bool]:
+) -> tuple[list[TrailRecord], bool]:
     """Call `EventHistory.list_writes` for the time in which a resource was edited.
 
     Args:

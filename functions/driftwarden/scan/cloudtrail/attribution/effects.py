@@ -35,7 +35,7 @@ from driftwarden.scan.cloudtrail.attribution.written_values import (
     find_written_value,
     get_declaration_or_empty,
 )
-from driftwarden.scan.cloudtrail.event_history import Record
+from driftwarden.scan.cloudtrail.event_history import TrailRecord
 from driftwarden.scan.cloudtrail.event_sources import CLOUD_CONTROL
 
 _HIDDEN_TEXTS: Final = ("HIDDEN_DUE_TO_SECURITY_REASONS", "***")
@@ -68,15 +68,15 @@ class Effect(Enum):
     UNRELATED = auto()
 
 
-def find_effect(record: Record, resource: ResourceState, path: Path, query: AuthorQuery) -> Effect:
+def find_effect(trail_record: TrailRecord, resource: ResourceState, path: Path, query: AuthorQuery) -> Effect:
     """Return what a successful write did to the property at `path`, compared with the queried value.
 
     An empty path stands for the deletion of the resource.
     """
-    if not is_service_write(record, resource.resource_type):
+    if not is_service_write(trail_record, resource.resource_type):
         return Effect.UNRELATED
-    request = record.get("requestParameters")
-    is_target = targets_resource(record, resource)
+    request = trail_record.get("requestParameters")
+    is_target = targets_resource(trail_record, resource)
     # CloudTrail omits a request above 100 KB (User Guide, "CloudTrail record contents").
     if not isinstance(request, Mapping) or request.get("omitted") is True:
         if is_target:
@@ -87,10 +87,10 @@ def find_effect(record: Record, resource: ResourceState, path: Path, query: Auth
 
     declaration = get_declaration_or_empty(resource.resource_type)
     if not path:
-        return _rate_deletion(get_operation_name(record), declaration)
-    if record.get("eventSource") == CLOUD_CONTROL:
+        return _rate_deletion(get_operation_name(trail_record), declaration)
+    if trail_record.get("eventSource") == CLOUD_CONTROL:
         return Effect.UNREADABLE
-    return _find_property_effect(record, declaration, path, query)
+    return _find_property_effect(trail_record, declaration, path, query)
 
 
 def may_write(event_name: str, resource_type: str, path: Path) -> bool:
@@ -119,15 +119,15 @@ def _rate_deletion(operation: str, declaration: ResourceType) -> Effect:
 
 
 def _find_property_effect(
-    record: Record, declaration: ResourceType, path: Path, query: AuthorQuery
+    trail_record: TrailRecord, declaration: ResourceType, path: Path, query: AuthorQuery
 ) -> Effect:
     """Return the effect of a readable request that is known to be for the resource."""
-    request = record["requestParameters"]
+    request = trail_record["requestParameters"]
     if has_ordered_elements(get_property(declaration.name, path[:-1])):
         path = path[:-1]  # An ordered list is always written as a whole.
-    written = find_written_value(record, declaration, path)
+    written = find_written_value(trail_record, declaration, path)
     if written is ABSENT:
-        effect = _rate_operation(record, declaration, path)
+        effect = _rate_operation(trail_record, declaration, path)
         if effect is not Effect.HIDDEN_VALUE:
             return effect
     elif written is not UNKNOWN and written is not OTHER_KEYS and not query.is_policy:
@@ -137,7 +137,7 @@ def _find_property_effect(
     if _hides_property(request, path):
         return Effect.HIDDEN_VALUE
     if query.key_parts:
-        return _rate_element(record, declaration, path, query)
+        return _rate_element(trail_record, declaration, path, query)
     if _has_other_policy(request, query):
         return Effect.OTHER_VALUE
     if written is OTHER_KEYS and query.scalar_hashes:
@@ -185,13 +185,15 @@ def _has_other_policy(request: Any, query: AuthorQuery) -> bool:
     return not terms.issuperset(query.added) or _lacks_removal(terms, query)
 
 
-def _rate_element(record: Record, declaration: ResourceType, path: Path, query: AuthorQuery) -> Effect:
+def _rate_element(
+    trail_record: TrailRecord, declaration: ResourceType, path: Path, query: AuthorQuery
+) -> Effect:
     """Rate a write to the tags, list or child collection that the queried element is in."""
-    operation = get_operation_name(record)
-    request = record["requestParameters"]
+    operation = get_operation_name(trail_record)
+    request = trail_record["requestParameters"]
     # The response to a new child has its generated id. Other responses repeat what others wrote.
     adds_child = _adds_child(operation, declaration, path)
-    content = [request, record.get("responseElements")] if adds_child else request
+    content = [request, trail_record.get("responseElements")] if adds_child else request
     if not hash_names(content).issuperset(query.key_parts):
         # To replace or clear a whole list removes an element without naming it.
         if query.is_removed and not _ELEMENT_OPERATION.fullmatch(operation):
@@ -217,20 +219,20 @@ def _adds_child(operation: str, declaration: ResourceType, path: Path) -> bool:
     return any(item.name == path[0] and item.created_by == operation for item in parent.children)
 
 
-def _rate_operation(record: Record, declaration: ResourceType, path: Path) -> Effect:
+def _rate_operation(trail_record: TrailRecord, declaration: ResourceType, path: Path) -> Effect:
     """Rate a record that does not name the property, by what the type declares about its operation.
 
     An operation that is known to write the property may have reset it by omission. The exception is one that
     changes only the fields that it is given.
     """
-    operation = get_operation_name(record)
+    operation = get_operation_name(trail_record)
     written_properties = find_written_properties(declaration, operation)
     if not written_properties:
         return Effect.POSSIBLE
     if path[0] not in written_properties:
         return Effect.UNRELATED
 
-    request = record["requestParameters"]
+    request = trail_record["requestParameters"]
     # `SetQueueAttributes` sets attributes and the policy, whose property or child has another name.
     has_policy = bool(hash_policy_terms(request))
     if has_policy and _POLICY_PROPERTY.fullmatch(str(path[0])):

@@ -138,35 +138,35 @@ def get_resource_names(physical_id: str) -> tuple[str, ...]:
     return (physical_id,)
 
 
-def is_service_write(record: Mapping[str, Any], resource_type: str) -> bool:
+def is_service_write(trail_record: Mapping[str, Any], resource_type: str) -> bool:
     """Return whether a record writes to a type's service. Without a type name, Cloud Control's may."""
-    return not list_written_sources(record).isdisjoint((get_event_source(resource_type), CLOUD_CONTROL))
+    return not list_written_sources(trail_record).isdisjoint((get_event_source(resource_type), CLOUD_CONTROL))
 
 
-def parse_write_event(record: Mapping[str, Any]) -> WriteEvent:
+def parse_write_event(trail_record: Mapping[str, Any]) -> WriteEvent:
     """Extract the reportable fields from a CloudTrail record."""
-    identity = record.get("userIdentity")
+    identity = trail_record.get("userIdentity")
     return WriteEvent(
-        event_id=get_field(record, "eventID"),
-        time=get_field(record, "eventTime"),
-        name=get_field(record, "eventName"),
-        source=get_field(record, "eventSource"),
-        region=get_field(record, "awsRegion"),
+        event_id=get_field(trail_record, "eventID"),
+        time=get_field(trail_record, "eventTime"),
+        name=get_field(trail_record, "eventName"),
+        source=get_field(trail_record, "eventSource"),
+        region=get_field(trail_record, "awsRegion"),
         person=_describe_principal(identity),
         role=_get_role_name(identity),
-        tool=_detect_tool(record),
-        tool_role=_find_tool_role(record),
-        identity=_identify_caller(record),
+        tool=_detect_tool(trail_record),
+        tool_role=_find_tool_role(trail_record),
+        identity=_identify_caller(trail_record),
         account=_get_account(identity),
     )
 
 
-def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
+def get_resource_references(trail_record: Mapping[str, Any]) -> list[Any]:
     """Return the fields of a CloudTrail record that can name resources."""
-    references = [record.get("requestParameters"), record.get("resources")]
+    references = [trail_record.get("requestParameters"), trail_record.get("resources")]
     # A request to create a NAT gateway or to accept a peering connection does not name the VPC.
-    if record.get("eventName") in ("CreateNatGateway", "AcceptVpcPeeringConnection"):
-        references.append(record.get("responseElements"))
+    if trail_record.get("eventName") in ("CreateNatGateway", "AcceptVpcPeeringConnection"):
+        references.append(trail_record.get("responseElements"))
     return references
 
 
@@ -198,9 +198,9 @@ def _describe_principal(identity: Any) -> str:
     return f"{name} ({provider})"
 
 
-def _identify_caller(record: Mapping[str, Any]) -> str:
+def _identify_caller(trail_record: Mapping[str, Any]) -> str:
     """Return `WriteEvent.identity`. Only AWS sets the fields that it is built from, except a session name."""
-    identity = record.get("userIdentity")
+    identity = trail_record.get("userIdentity")
     kind = get_field(identity, "type")
     service = f"service/{get_field(identity, 'invokedBy')}"
     # A service can use a role of the account. Anyone else who assumes that role is another identity.
@@ -209,7 +209,7 @@ def _identify_caller(record: Mapping[str, Any]) -> str:
     account = _get_account(identity)
     if role := _get_role_name(identity):
         key = f"{account}:role/{role}"
-        if _is_person(record):
+        if _is_person(trail_record):
             key += "/" + get_field(identity, "arn").rpartition("/")[2]
         return key
     if kind == "Root":
@@ -242,13 +242,13 @@ def _get_role_name(identity: Any) -> str:
     return get_field(identity, "arn").partition("/")[2].partition("/")[0]
 
 
-def _is_person(record: Mapping[str, Any]) -> bool:
+def _is_person(trail_record: Mapping[str, Any]) -> bool:
     """Return whether a session is a person's. A caller can fake some of these signs, but only loses trust."""
-    identity = record.get("userIdentity")
+    identity = trail_record.get("userIdentity")
     has_mfa = get_value(identity, ("sessionContext", "attributes", "mfaAuthenticated"))
     session = get_field(identity, "arn").rpartition("/")[2]
     return (
-        _detect_tool(record) == "console"
+        _detect_tool(trail_record) == "console"
         or str(has_mfa).lower() == "true"
         or bool(get_field(identity, "onBehalfOf", "userId"))
         or _get_role_name(identity).startswith(IDENTITY_CENTER_PREFIX)
@@ -256,26 +256,26 @@ def _is_person(record: Mapping[str, Any]) -> bool:
     )
 
 
-def _find_tool_role(record: Mapping[str, Any]) -> str:
+def _find_tool_role(trail_record: Mapping[str, Any]) -> str:
     """Return the role of an automated caller, or "" for a person or a caller without a role.
 
     The role is taken from the session's issuer, which only AWS sets. A caller can choose its session name.
     """
-    if _is_person(record):
+    if _is_person(trail_record):
         return ""
     try:
-        return parse_role(get_field(record, "userIdentity", "sessionContext", "sessionIssuer", "arn"))
+        return parse_role(get_field(trail_record, "userIdentity", "sessionContext", "sessionIssuer", "arn"))
     except ValueError:
         return ""
 
 
-def _detect_tool(record: Mapping[str, Any]) -> str:
+def _detect_tool(trail_record: Mapping[str, Any]) -> str:
     # A caller can choose its user agent, but not `invokedBy`.
-    if is_invoked_by(record, "cloudformation"):
+    if is_invoked_by(trail_record, "cloudformation"):
         return CLOUDFORMATION_TOOL
-    if str(record.get("sessionCredentialFromConsole")).lower() == "true":
+    if str(trail_record.get("sessionCredentialFromConsole")).lower() == "true":
         return "console"
-    agent = get_field(record, "userAgent")
+    agent = get_field(trail_record, "userAgent")
     if not agent:
         return "unknown"
     for word, tool in _USER_AGENT_TOOLS:

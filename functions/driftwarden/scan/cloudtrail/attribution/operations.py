@@ -69,48 +69,48 @@ _MANAGED_OPERATIONS: Final = {
 """Changes that are routine when one of these services makes them for the resources that it manages."""
 
 
-def is_configuration_change(record: Mapping[str, Any]) -> bool:
+def is_configuration_change(trail_record: Mapping[str, Any]) -> bool:
     """Return whether a CloudTrail record is a successful call that may have changed a resource's settings.
 
     `readOnly` can be a boolean or a string.
     """
-    if str(record.get("readOnly")).lower() == "true" or record.get("errorCode"):
+    if str(trail_record.get("readOnly")).lower() == "true" or trail_record.get("errorCode"):
         return False
-    service = str(record.get("eventSource")).partition(".")[0]
-    operation = get_operation_name(record)
+    service = str(trail_record.get("eventSource")).partition(".")[0]
+    operation = get_operation_name(trail_record)
     if _RUNTIME_OPERATION.fullmatch(operation):
         return False
     pattern = _RUNTIME_OPERATIONS_BY_SERVICE.get(service)
     if pattern and re.fullmatch(pattern, operation):
         return False
     managers = _MANAGED_OPERATIONS.get(operation)
-    return managers is None or not is_invoked_by(record, managers)
+    return managers is None or not is_invoked_by(trail_record, managers)
 
 
-def is_routine_ec2_call(record: Mapping[str, Any]) -> bool:
+def is_routine_ec2_call(trail_record: Mapping[str, Any]) -> bool:
     """Return whether a write changes only instances, or their network interfaces, volumes and snapshots."""
-    if record.get("eventSource") != EC2:
+    if trail_record.get("eventSource") != EC2:
         return False
-    if (operation := get_operation_name(record)) in ("CreateTags", "DeleteTags"):
-        ids = list(iter_strings(get_value(record, ("requestParameters", "resourcesSet"))))
+    if (operation := get_operation_name(trail_record)) in ("CreateTags", "DeleteTags"):
+        ids = list(iter_strings(get_value(trail_record, ("requestParameters", "resourcesSet"))))
         return bool(ids) and all(text.startswith(("i-", "eni-", "vol-", "snap-")) for text in ids)
     return bool(_ROUTINE_EC2_OPERATION.fullmatch(operation))
 
 
-def is_invoked_by(record: Mapping[str, Any], services: str) -> bool:
+def is_invoked_by(trail_record: Mapping[str, Any], services: str) -> bool:
     """Return whether a service that matches a pattern made the call. A caller cannot set `invokedBy`."""
-    caller = get_field(record, "userIdentity", "invokedBy")
+    caller = get_field(trail_record, "userIdentity", "invokedBy")
     return bool(re.fullmatch(rf"({services})\.amazonaws\.com", caller))
 
 
-def get_field(record: Any, *path: str) -> str:
+def get_field(trail_record: Any, *path: str) -> str:
     """Return a nested field of a record, or "" if it is missing, not a string or too long."""
-    value = get_value(record, path)
+    value = get_value(trail_record, path)
     if isinstance(value, str) and len(value) <= _MAX_FIELD_LENGTH:
         return value
     return ""
 
 
-def get_operation_name(record: Mapping[str, Any]) -> str:
+def get_operation_name(trail_record: Mapping[str, Any]) -> str:
     """Return a record's `eventName` without the API version that Lambda and CloudFront append."""
-    return re.sub(r"\d{4}_?\d\d_?\d\d.*", "", str(record.get("eventName")))
+    return re.sub(r"\d{4}_?\d\d_?\d\d.*", "", str(trail_record.get("eventName")))

@@ -14,7 +14,7 @@ from driftwarden.core.model import Path
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name
 from driftwarden.scan.cloudtrail.attribution.written_values import find_written_value
-from driftwarden.scan.cloudtrail.event_history import Record
+from driftwarden.scan.cloudtrail.event_history import TrailRecord
 
 _REVISION: Final = re.compile(r"(?:.*/)?(?P<family>[^/:]+):(?P<number>\d{1,10})")
 
@@ -32,34 +32,38 @@ class ResourceRevision(NamedTuple):
     is_implicit: bool
     registered_by: tuple[str, str]
 
-    def find_registration(self, records: Iterable[Record]) -> Record | None:
+    def find_registration(self, trail_records: Iterable[TrailRecord]) -> TrailRecord | None:
         """Return the record that created this revision."""
         own = _parse_revision(self.name)
-        return next((record for record in records if self._read_revision(record) == own), None)
+        return next(
+            (trail_record for trail_record in trail_records if self._read_revision(trail_record) == own), None
+        )
 
-    def list_earlier_registrations(self, records: Iterable[Record]) -> list[Record]:
+    def list_earlier_registrations(self, trail_records: Iterable[TrailRecord]) -> list[TrailRecord]:
         """Return the records that created earlier revisions of the same family."""
         own_family, own_number = _parse_revision(self.name)
         earlier = []
-        for record in records:
-            family, number = self._read_revision(record)
+        for trail_record in trail_records:
+            family, number = self._read_revision(trail_record)
             if family == own_family and number < own_number:
-                earlier.append(record)
+                earlier.append(trail_record)
         return earlier
 
-    def _read_revision(self, record: Record) -> tuple[str, int]:
+    def _read_revision(self, trail_record: TrailRecord) -> tuple[str, int]:
         operation, field = self.registered_by
-        if get_operation_name(record) != operation:
+        if get_operation_name(trail_record) != operation:
             return "", 0
-        return _parse_revision(get_field(record, *field.split(".")))
+        return _parse_revision(get_field(trail_record, *field.split(".")))
 
 
-def find_revision(record: Record, declaration: ResourceType, path: Path) -> ResourceRevision | None:
+def find_revision(
+    trail_record: TrailRecord, declaration: ResourceType, path: Path
+) -> ResourceRevision | None:
     """Return the revision to which a record sets the property at `path`, if that property names one."""
     for logged in declaration.logged_values:
         if logged.registered_by and path == tuple(logged.path.split(".")):
-            name = str(find_written_value(record, declaration, path))
-            requested = get_field(record, *logged.field.split("."))
+            name = str(find_written_value(trail_record, declaration, path))
+            requested = get_field(trail_record, *logged.field.split("."))
             if _REVISION.fullmatch(name):
                 return ResourceRevision(name, not _REVISION.fullmatch(requested), logged.registered_by)
     return None

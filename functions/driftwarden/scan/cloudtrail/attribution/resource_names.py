@@ -22,7 +22,7 @@ from driftwarden.resources.spec.writes import CustomWrite
 from driftwarden.scan.cloudtrail.attribution.events import get_resource_references, is_service_write
 from driftwarden.scan.cloudtrail.attribution.operations import get_field
 from driftwarden.scan.cloudtrail.attribution.written_values import get_declaration_or_empty
-from driftwarden.scan.cloudtrail.event_history import Record
+from driftwarden.scan.cloudtrail.event_history import TrailRecord
 
 DEFAULT_PARENT: Final = "default"
 """A request can omit the cluster or event bus of this name."""
@@ -33,17 +33,17 @@ _TYPED_FIELD: Final = re.compile(r"(?!resource)(?P<type>\w+?)(name|identifier|ar
 _ACCOUNT: Final = re.compile(r"(?:arn:[^:]*:[^:]*:[^:]*:|https://sqs\.[^/]*/)(\d{12})[:/]")
 
 
-def targets_resource(record: Record, resource: ResourceState) -> bool:
+def targets_resource(trail_record: TrailRecord, resource: ResourceState) -> bool:
     """Return whether a record is a call to the resource's service for this resource.
 
     For example, the ECS service `prod/web` is neither `test/web` nor `prod/api`.
     """
-    if not is_service_write(record, resource.resource_type):
+    if not is_service_write(trail_record, resource.resource_type):
         return False
-    request = record.get("requestParameters")
+    request = trail_record.get("requestParameters")
     if isinstance(request, Mapping) and _has_other_target(request, resource):
         return False
-    words = {word for text in _iter_names(record, resource) for word in _NAME_SEPARATOR.split(text)}
+    words = {word for text in _iter_names(trail_record, resource) for word in _NAME_SEPARATOR.split(text)}
     words |= {DEFAULT_PARENT, ""}
     return any(words.issuperset(split_names(identifier)) for identifier in _list_identifiers(resource))
 
@@ -73,10 +73,15 @@ def _list_identifiers(resource: ResourceState) -> list[str]:
     return [text for text in identifiers if isinstance(text, str) and split_names(text)]
 
 
-def _iter_names(record: Record, resource: ResourceState) -> Iterator[str]:
+def _iter_names(trail_record: TrailRecord, resource: ResourceState) -> Iterator[str]:
     """Yield the lowercase texts of a record that can be a name of the resource."""
-    own_accounts = {*_ACCOUNT.findall(resource.physical_id), get_field(record, "recipientAccountId")} - {""}
-    for path, value in iter_leaves([get_resource_references(record), record.get("responseElements")]):
+    own_accounts = {
+        *_ACCOUNT.findall(resource.physical_id),
+        get_field(trail_record, "recipientAccountId"),
+    } - {""}
+    for path, value in iter_leaves(
+        [get_resource_references(trail_record), trail_record.get("responseElements")]
+    ):
         text = unquote(str(value)).lower()
         account = _ACCOUNT.match(text)
         is_foreign = account and own_accounts and account[1] not in own_accounts

@@ -17,7 +17,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, TagWrite
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name
-from driftwarden.scan.cloudtrail.event_history import Record
+from driftwarden.scan.cloudtrail.event_history import TrailRecord
 
 OTHER_KEYS: Final = object()
 """Stands for an entry that a logged map does not have, as when a request sets only another tag."""
@@ -28,7 +28,7 @@ def get_declaration_or_empty(resource_type: str) -> ResourceType:
     return get_declaration(resource_type) or ResourceType(name=resource_type)
 
 
-def find_written_value(record: Record, declaration: ResourceType, path: Path) -> Any:
+def find_written_value(trail_record: TrailRecord, declaration: ResourceType, path: Path) -> Any:
     """Return the value that a record sets at a property's path, or a marker.
 
     - ABSENT: The record does not name the property.
@@ -36,41 +36,43 @@ def find_written_value(record: Record, declaration: ResourceType, path: Path) ->
     - OTHER_KEYS: It sets only other entries of the map that the path ends in.
     """
     for logged in declaration.logged_values:
-        if logged.operation == get_operation_name(record) and overlaps(path, [tuple(logged.path.split("."))]):
+        if logged.operation == get_operation_name(trail_record) and overlaps(
+            path, [tuple(logged.path.split("."))]
+        ):
             # These values are scalars, such as a rule's state, so there is no part to select.
             if logged.resolved_field:
-                return _read_resolved_value(record, logged)
-            return _read_logged_value(record, logged, default=UNKNOWN)
+                return _read_resolved_value(trail_record, logged)
+            return _read_logged_value(trail_record, logged, default=UNKNOWN)
 
     name = str(path[0])
     # `SetTopicAttributes` has the name of its one property as a value.
-    if get_field(record, "requestParameters", "attributeName") == name:
-        return _select(record["requestParameters"].get("attributeValue", UNKNOWN), path[1:])
+    if get_field(trail_record, "requestParameters", "attributeName") == name:
+        return _select(trail_record["requestParameters"].get("attributeValue", UNKNOWN), path[1:])
     request_name = declaration.properties.get(name, Prop()).request_path.rpartition(".")[2]
-    for key, value in iter_fields(record.get("requestParameters")):
+    for key, value in iter_fields(trail_record.get("requestParameters")):
         if key.lower() in (name.lower(), request_name.lower()):
             return _select(value, path[1:])
     return ABSENT
 
 
-def _read_logged_value(record: Record, logged: LoggedValue, *, default: object) -> Any:
+def _read_logged_value(trail_record: TrailRecord, logged: LoggedValue, *, default: object) -> Any:
     """Return the operation's constant (`DisableRule` writes "DISABLED"), the logged field, or `default`."""
-    value = logged.constant or get_value(record, tuple(logged.field.split(".")))
+    value = logged.constant or get_value(trail_record, tuple(logged.field.split(".")))
     if value is ABSENT:
         return default
     return value
 
 
-def _read_resolved_value(record: Record, logged: LoggedValue) -> Any:
+def _read_resolved_value(trail_record: TrailRecord, logged: LoggedValue) -> Any:
     """Return a requested value, in its full form if the response has that in `resolved_field`.
 
     For example, `UpdateService` requests the task definition `web:7`, and the response has its ARN. The
     response has an ARN even if the request sets no task definition, so the result is then ABSENT.
     """
-    requested = _read_logged_value(record, logged, default=ABSENT)
+    requested = _read_logged_value(trail_record, logged, default=ABSENT)
     if requested is ABSENT:
         return ABSENT
-    return get_field(record, *logged.resolved_field.split(".")) or requested
+    return get_field(trail_record, *logged.resolved_field.split(".")) or requested
 
 
 def _select(value: Any, path: Path) -> Any:

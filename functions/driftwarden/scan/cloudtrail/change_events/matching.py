@@ -19,14 +19,14 @@ from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceInd
 
 
 def match_writes(
-    record: Mapping[str, Any], stacks: Iterable[ResourceIndex], revert_roles: Collection[str]
+    trail_record: Mapping[str, Any], stacks: Iterable[ResourceIndex], revert_roles: Collection[str]
 ) -> list[tuple[ResourceIndex, ResourceWrite]]:
     """Find the indexed resources that a CloudTrail record may have modified.
 
     Matching is by name. A false match only causes an extra scan.
 
     Args:
-        record: A CloudTrail record, as in the `detail` of an EventBridge event.
+        trail_record: A CloudTrail record, as in the `detail` of an EventBridge event.
         stacks: The resource indexes of the watched stacks.
         revert_roles: The ARNs of Driftwarden's revert roles.
 
@@ -34,19 +34,19 @@ def match_writes(
         An `(index, write)` pair per resource; none unless the record is a configuration change, and none
         for Driftwarden's own reverts.
     """
-    if not is_configuration_change(record) or _get_issuer_arn(record) in revert_roles:
+    if not is_configuration_change(trail_record) or _get_issuer_arn(trail_record) in revert_roles:
         return []
-    at = _get_event_time(record)
+    at = _get_event_time(trail_record)
     if at is None:
         return []
 
-    names = hash_mentioned_identifiers(get_resource_references(record))
-    origin = (record.get("eventSource"), record.get("awsRegion"))
-    event = parse_write_event(record)
+    names = hash_mentioned_identifiers(get_resource_references(trail_record))
+    origin = (trail_record.get("eventSource"), trail_record.get("awsRegion"))
+    event = parse_write_event(trail_record)
 
     matches = []
     for stack in stacks:
-        if record.get("recipientAccountId") != stack.account:
+        if trail_record.get("recipientAccountId") != stack.account:
             continue
         for resource in stack.resources:
             if (resource.source, resource.region) != origin or not resource.is_named(names):
@@ -61,10 +61,10 @@ def match_writes(
     return matches
 
 
-def _get_event_time(record: Mapping[str, Any]) -> datetime | None:
+def _get_event_time(trail_record: Mapping[str, Any]) -> datetime | None:
     """Return `eventTime`, or None unless it is a valid timestamp with a time zone."""
     try:
-        at = datetime.fromisoformat(get_field(record, "eventTime"))
+        at = datetime.fromisoformat(get_field(trail_record, "eventTime"))
     except ValueError:
         return None
     if at.tzinfo:
@@ -72,5 +72,5 @@ def _get_event_time(record: Mapping[str, Any]) -> datetime | None:
     return None
 
 
-def _get_issuer_arn(record: Mapping[str, Any]) -> str:
-    return get_field(record, "userIdentity", "sessionContext", "sessionIssuer", "arn")
+def _get_issuer_arn(trail_record: Mapping[str, Any]) -> str:
+    return get_field(trail_record, "userIdentity", "sessionContext", "sessionIssuer", "arn")

@@ -23,7 +23,7 @@ from driftwarden.scan.cloudtrail.attribution.events import get_resource_referenc
 from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
 from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
 from driftwarden.scan.cloudtrail.change_events.resource_index import UNIQUE_ID_FORMS, find_parents
-from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, Record
+from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, TrailRecord
 from driftwarden.scan.snapshots.storage.document import SideEffects, StackOperation
 
 _CLOCK_TOLERANCE: Final = timedelta(seconds=30)
@@ -48,42 +48,46 @@ class WriterSearch:
         other, so the property does not matter. A write shortly before it may have taken effect late. That
         counts only if it sets a changed property, and is not CloudFormation's.
         """
-        records = self._list_writes(resource.resource_type, window)
+        trail_records = self._list_writes(resource.resource_type, window)
         callers = self._list_callers(effects)
-        for record in records:
-            if str(record.get("eventTime")) < effects.since:
-                is_writer = _sets_any(record, resource, changes) and not is_invoked_by(
-                    record, "cloudformation"
+        for trail_record in trail_records:
+            if str(trail_record.get("eventTime")) < effects.since:
+                is_writer = _sets_any(trail_record, resource, changes) and not is_invoked_by(
+                    trail_record, "cloudformation"
                 )
             else:
-                is_writer = self._may_target(record, resource, changes)
-            if is_writer and not any(_is_part_of(record, item, callers) for item in effects.operations):
+                is_writer = self._may_target(trail_record, resource, changes)
+            if is_writer and not any(_is_part_of(trail_record, item, callers) for item in effects.operations):
                 return True
         return False
 
-    def _may_target(self, record: Record, resource: ResourceState, changes: Sequence[Difference]) -> bool:
+    def _may_target(
+        self, trail_record: TrailRecord, resource: ResourceState, changes: Sequence[Difference]
+    ) -> bool:
         """Return whether a write is for the resource or a parent, has a related id, or names no resource."""
-        if not is_service_write(record, resource.resource_type):
+        if not is_service_write(trail_record, resource.resource_type):
             return False
-        if any(targets_resource(record, item) for item in (resource, *self._parents[resource.logical_id])):
+        if any(
+            targets_resource(trail_record, item) for item in (resource, *self._parents[resource.logical_id])
+        ):
             return True
         # An instance can get a security group through a request that names only its network interface. So
         # also look for generated ids, such as `sg-0a1b2c3d`, in the new values.
         live_texts = iter_strings([change.live for change in changes])
         ids = {text for text in live_texts if classify_id(text) == "hex"}
         ids |= {part for part in resource.physical_id.split("|") if classify_id(part) in UNIQUE_ID_FORMS}
-        references = get_resource_references(record)
+        references = get_resource_references(trail_record)
         return not ids.isdisjoint(iter_strings(references)) or not _names_any(references)
 
     @cached_property
     def _parents(self) -> dict[str, list[ResourceState]]:
         return find_parents(self._state.records.values())
 
-    def _list_writes(self, resource_type: str, window: Window) -> list[Record]:
-        records, is_complete = self._events.list_writes(resource_type, self._state.ref.region, window)
+    def _list_writes(self, resource_type: str, window: Window) -> list[TrailRecord]:
+        trail_records, is_complete = self._events.list_writes(resource_type, self._state.ref.region, window)
         if not is_complete:
             raise EventHistoryError("CloudTrail event history is too long to read")
-        return records
+        return trail_records
 
     def _list_callers(self, effects: SideEffects) -> set[str]:
         """Return the ARNs of the sessions that updated this stack without a service role."""
@@ -97,17 +101,17 @@ class WriterSearch:
             if operation.role:
                 continue
             start, end = _get_window(operation)
-            for record in self._list_writes("AWS::CloudFormation::Stack", (start, min(end, seen))):
-                is_update = record.get("eventName") in ("UpdateStack", "ExecuteChangeSet")
-                if is_update and str(get_value(record, ("requestParameters", "stackName"))) in names:
-                    callers.add(str(get_value(record, ("userIdentity", "arn"))))
+            for trail_record in self._list_writes("AWS::CloudFormation::Stack", (start, min(end, seen))):
+                is_update = trail_record.get("eventName") in ("UpdateStack", "ExecuteChangeSet")
+                if is_update and str(get_value(trail_record, ("requestParameters", "stackName"))) in names:
+                    callers.add(str(get_value(trail_record, ("userIdentity", "arn"))))
         return callers
 
 
-def _sets_any(record: Record, resource: ResourceState, changes: Sequence[Difference]) -> bool:
+def _sets_any(trail_record: TrailRecord, resource: ResourceState, changes: Sequence[Difference]) -> bool:
     """Return whether a write sets one of the changed properties, to any value."""
     any_value = AuthorQuery(seen_at="")
-    effects = {find_effect(record, resource, change.path[:1], any_value) for change in changes}
+    effects = {find_effect(trail_record, resource, change.path[:1], any_value) for change in changes}
     return Effect.HIDDEN_VALUE in effects
 
 
@@ -116,18 +120,20 @@ def _get_window(operation: StackOperation) -> Window:
     return start, shift_timestamp(operation.end, _CLOCK_TOLERANCE)
 
 
-def _is_part_of(record: Record, operation: StackOperation, callers: set[str]) -> bool:
+def _is_part_of(trail_record: TrailRecord, operation: StackOperation, callers: set[str]) -> bool:
     """Return whether CloudFormation made a write during this operation, and as its principal.
 
     That is the stack's service role, or else the caller (CloudFormation User Guide, "CloudFormation service
     role"). If no caller is known, any counts. Other stacks write at another time or as another principal.
     """
     start, end = _get_window(operation)
-    if not (is_invoked_by(record, "cloudformation") and start <= str(record.get("eventTime")) <= end):
+    if not (
+        is_invoked_by(trail_record, "cloudformation") and start <= str(trail_record.get("eventTime")) <= end
+    ):
         return False
     if operation.role:
-        return operation.role in iter_strings(record["userIdentity"])
-    return not callers or record["userIdentity"].get("arn") in callers
+        return operation.role in iter_strings(trail_record["userIdentity"])
+    return not callers or trail_record["userIdentity"].get("arn") in callers
 
 
 def _names_any(references: Any) -> bool:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.gate.client import PlanRecord, RequestSummary
-from driftwarden.gate.record_text import (
-    render_plan_record,
+from driftwarden.gate.client import PlanStatus, RequestSummary
+from driftwarden.gate.status_text import (
+    render_plan_status,
     render_requests,
-    serialize_plan_record,
+    serialize_plan_status,
 )
 from tests.support.gate.builders import (
     RUN_FIELDS,
@@ -24,7 +24,7 @@ from tests.support.gate.builders import (
 )
 from tests.support.tables import table
 
-RECORD = PlanRecord(
+RECORD = PlanStatus(
     plan=make_document(make_step()), number=1, execution="run", status="RUNNING", decision=None, outcome=None
 )
 
@@ -42,7 +42,7 @@ def make_summary(**fields: Any) -> RequestSummary:
 
 
 def render(**fields: Any) -> str:
-    return "\n".join(render_plan_record(replace(RECORD, **fields)))
+    return "\n".join(render_plan_status(replace(RECORD, **fields)))
 
 
 @table(
@@ -135,11 +135,11 @@ def test_json_has_the_known_parts() -> None:
         "decision": make_decision(),
         "outcome": make_outcome(),
     }
-    assert serialize_plan_record(replace(RECORD, failure="timeout", **parts)) == {
+    assert serialize_plan_status(replace(RECORD, failure="timeout", **parts)) == {
         "plan": RECORD.plan.to_dict(),
         "run": {"number": 1, "execution": "run", "status": "RUNNING", "failure": "timeout"},
         **{name: part.to_dict() for name, part in parts.items()},
     }
-    assert [name for name, part in serialize_plan_record(replace(RECORD, number=0)).items() if part] == [
+    assert [name for name, part in serialize_plan_status(replace(RECORD, number=0)).items() if part] == [
         "plan"
     ]

@@ -9,7 +9,7 @@ from typing import Any
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.findings.log.description import describe_execution
-from driftwarden.gate.client import PlanRecord, RequestSummary
+from driftwarden.gate.client import PlanStatus, RequestSummary
 from driftwarden.gate.documents import Decision, RunOutcome, shorten_id
 from driftwarden.gate.messages.approval_text import format_scope, render_plan
 from driftwarden.gate.messages.fields import build_edit_entries, build_plan_entries, build_result_entry
@@ -25,19 +25,19 @@ from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.text.edits import render_remaining
 
 
-def serialize_plan_record(record: PlanRecord) -> dict[str, Any]:
+def serialize_plan_status(plan_status: PlanStatus) -> dict[str, Any]:
     """Return the record as a JSON object with `plan` and what is known about its latest run."""
     run = None
-    if record.number:
-        run = {"number": record.number, "execution": record.execution, "status": record.status}
-        if record.failure:
-            run["failure"] = record.failure
+    if plan_status.number:
+        run = {"number": plan_status.number, "execution": plan_status.execution, "status": plan_status.status}
+        if plan_status.failure:
+            run["failure"] = plan_status.failure
     return {
-        "plan": record.plan.to_dict(),
-        "request": _serialize_optional(record.request),
+        "plan": plan_status.plan.to_dict(),
+        "request": _serialize_optional(plan_status.request),
         "run": run,
-        "decision": _serialize_optional(record.decision),
-        "outcome": _serialize_optional(record.outcome),
+        "decision": _serialize_optional(plan_status.decision),
+        "outcome": _serialize_optional(plan_status.outcome),
     }
 
 
@@ -47,27 +47,27 @@ def _serialize_optional(model: RequestSummary | Decision | RunOutcome | None) ->
     return model.to_dict()
 
 
-def render_plan_record(record: PlanRecord) -> Iterator[str]:
+def render_plan_status(plan_status: PlanStatus) -> Iterator[str]:
     """Yield a revert plan's audit record as terminal lines, with control characters escaped."""
-    content = record.plan.plan
-    yield f"Plan {shorten_id(record.plan.plan_id)}"
+    content = plan_status.plan.plan
+    yield f"Plan {shorten_id(plan_status.plan.plan_id)}"
     stack = escape_controls(content.stack)
     yield f"  for {stack} in {content.region}, account {content.account} ({content.source}),"
     origin = escape_controls(content.state.key) or "the deployed template"
-    yield f"  created {format_time(record.plan.planned_at)} from {origin} ({content.state.etag})"
+    yield f"  created {format_time(plan_status.plan.planned_at)} from {origin} ({content.state.etag})"
     yield f"Scope: {format_scope(describe_scope(content))}"
 
-    if request := record.request:
+    if request := plan_status.request:
         yield _format_request(request)
         yield f"Deadline: {format_time(request.expires_at) or 'unknown'}"
-        if request.status == "expired" and not record.outcome:
+        if request.status == "expired" and not plan_status.outcome:
             yield "Expired: all of its findings have ended, so it cannot be approved."
 
     # A terminal has no size limit, so no entry is omitted and no warning hidden.
     entries = build_plan_entries(content, {}, sys.maxsize)
-    edits = build_edit_entries(content, record.open_findings)
+    edits = build_edit_entries(content, plan_status.open_findings)
     yield from render_plan({**entries, "edits": edits, "hidden": {}, "omitted": {}})
-    yield from ("", *_render_run(record))
+    yield from ("", *_render_run(plan_status))
 
 
 def render_requests(requests: Sequence[RequestSummary]) -> Iterator[str]:
@@ -88,34 +88,34 @@ def render_requests(requests: Sequence[RequestSummary]) -> Iterator[str]:
         yield "No revert was requested in the last 90 days."
 
 
-def _render_run(record: PlanRecord) -> Iterator[str]:
-    if not record.number:
+def _render_run(plan_status: PlanStatus) -> Iterator[str]:
+    if not plan_status.number:
         yield "Approval was not requested for this plan."
         return
-    yield f"Run {record.number}: {_describe_status(record)}"
-    failure = record.failure
-    if record.outcome and record.outcome.error:
-        failure = record.outcome.error
+    yield f"Run {plan_status.number}: {_describe_status(plan_status)}"
+    failure = plan_status.failure
+    if plan_status.outcome and plan_status.outcome.error:
+        failure = plan_status.outcome.error
     if failure:
         yield f"  Cause: {escape_controls(failure)}"
 
-    if decision := record.decision:
+    if decision := plan_status.decision:
         verb = DECISION_VERBS[decision.decision]
         yield format_action(verb, decision.decided_by, decision.decided_at, decision.reason)
         yield f"  {describe_execution(decision.execution)}"
-    if record.outcome:
-        yield from _render_outcome(record.outcome)
+    if plan_status.outcome:
+        yield from _render_outcome(plan_status.outcome)
 
 
-def _describe_status(record: PlanRecord) -> str:
+def _describe_status(plan_status: PlanStatus) -> str:
     """Say what a run is doing. Step Functions calls it RUNNING both before and after the decision."""
-    if record.status == "SUCCEEDED":  # Also after a rejection.
+    if plan_status.status == "SUCCEEDED":  # Also after a rejection.
         return "ended"
-    if record.status != "RUNNING":
-        return record.status.lower()
-    if record.outcome or (record.decision and record.decision.decision != "approve"):
+    if plan_status.status != "RUNNING":
+        return plan_status.status.lower()
+    if plan_status.outcome or (plan_status.decision and plan_status.decision.decision != "approve"):
         return "ending"
-    if record.decision:
+    if plan_status.decision:
         return "approved, and in progress"
     return "waiting for approval"
 
