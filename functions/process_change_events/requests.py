@@ -60,20 +60,20 @@ def parse_message_bodies(event: Mapping[str, Any]) -> Iterator[ChangeMessage]:
 
     Other messages are logged by id and dropped. Bodies are never logged, because they can contain secrets.
     """
-    for record in SQSEvent({"Records": [], **event}).records:
+    for message in SQSEvent({"Records": [], **event}).records:
         try:
-            body = _parse_body(record)
+            body = _parse_body(message)
         except (KeyError, TypeError, ValueError, RecursionError) as error:
             logger.warning(
                 "Dropped an invalid SQS message: expected a CloudTrail event or a postponed scan",
-                extra={"messageId": record.get("messageId"), "error": type(error).__name__},
+                extra={"messageId": message.get("messageId"), "error": type(error).__name__},
             )
         else:
             yield body
 
 
-def _parse_body(record: SQSRecord) -> ChangeMessage:
-    body = record.json_body
+def _parse_body(message: SQSRecord) -> ChangeMessage:
+    body = message.json_body
     if POSTPONED_KEY in body:
         return ScanEvent.from_request(body[POSTPONED_KEY])
     detail = {**body["detail"]}

@@ -53,7 +53,7 @@ from driftwarden.state.template.evaluator import is_function
 
 @dataclass(frozen=True, slots=True)
 class TemplatePatch:
-    """The file with the edits that have passed the checks, and what the user should know about them."""
+    """The file with the operations that have passed the checks, and what the user should know about them."""
 
     draft: TemplateDraft
     notes: tuple[str, ...] = ()
@@ -93,7 +93,7 @@ class Patcher:
 
         Raises:
             Refusal: That cannot be done safely.
-            TemplateError: An edit made the template invalid.
+            TemplateError: An operation made the template invalid.
         """
         items_by_resource = group_by(items, lambda item: item.finding.logical_id)
         patched = patch.draft
@@ -105,11 +105,11 @@ class Patcher:
             record = patched.resolve(self._deployed[logical_id])
             planner = ValuePlanner(record, group[0].result.live or {}, self._scanner.context)
             planned_by_resource[logical_id] = planner.plan([item.difference for item in group])
-            editor = self._collect_edits(patched, record, planned_by_resource[logical_id])
-            patched = self._apply_edits(patched, editor)
+            editor = self._collect_operations(patched, record, planned_by_resource[logical_id])
+            patched = self._apply_operations(patched, editor)
             notes += editor.notes
 
-        # 2. Check each resource. One edit can affect several, so this needs all edits.
+        # 2. Check each resource. One operation can affect several, so this needs all operations.
         edited = []
         for logical_id, group in items_by_resource.items():
             planned = planned_by_resource[logical_id]
@@ -131,10 +131,10 @@ class Patcher:
         notes += check_side_effects(patch.draft, patched, edited)
         return TemplatePatch(patched, tuple(notes))
 
-    def _collect_edits(
+    def _collect_operations(
         self, draft: TemplateDraft, record: ResourceState, planned: Properties
     ) -> ExpressionEditor:
-        """Return an editor with the edits that give a resource the planned properties."""
+        """Return an editor with the operations that give a resource the planned properties."""
         logical_id = record.logical_id
         path: Path = ("Resources", logical_id, "Properties")
         old = record.properties
@@ -152,7 +152,7 @@ class Patcher:
         editor.change(path, get_value(draft.source.document, path), old, new)
         return editor
 
-    def _apply_edits(self, draft: TemplateDraft, editor: ExpressionEditor) -> TemplateDraft:
+    def _apply_operations(self, draft: TemplateDraft, editor: ExpressionEditor) -> TemplateDraft:
         ref = self._scanner.state.ref
         is_nested = ref.root != ref
         if editor.parameters and is_nested:
@@ -162,7 +162,7 @@ class Patcher:
         patched = TemplateDraft(
             editor.apply(draft.text), {**draft.parameters, **editor.parameters}, draft.stack
         )
-        check_anchors(draft, patched, editor.edits)
+        check_anchors(draft, patched, editor.operations)
         return patched
 
 

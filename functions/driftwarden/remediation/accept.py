@@ -1,6 +1,6 @@
 """Accept findings. `drift --accept` also writes their live values to cdkd's state.
 
-An acceptance suppresses a finding while it has one value. A `StateEdit` also changes the value that cdkd
+An acceptance suppresses a finding while it has one value. A `BaselineUpdate` also changes the value that cdkd
 expects. A property is unsettled if a failed deploy may have changed it.
 """
 
@@ -25,13 +25,13 @@ from driftwarden.core.model import (
     StackState,
 )
 from driftwarden.remediation.apply.revert import format_unreadable_state
-from driftwarden.remediation.state_edits import (
-    StateEdit,
-    edit_baseline,
+from driftwarden.remediation.baseline_updates import (
+    BaselineUpdate,
+    can_update_baseline,
     find_state_refusal,
-    has_editable_baseline,
     merge_removals,
-    plan_edit,
+    plan_update,
+    update_baseline,
 )
 from driftwarden.remediation.write.scope import is_requested
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -73,16 +73,16 @@ class ResourceAcceptance:
     """The findings to accept in one resource.
 
     Attributes:
-        edits: The values of those findings that cdkd's state can store.
-        replan: Reads the resource again and returns the edits that apply now.
+        updates: The values of those findings that cdkd's state can store.
+        replan: Reads the resource again and returns the updates that apply now.
         refused: Findings that cannot be accepted, each with the reason.
-        settled: The unsettled properties whose differences the edits cover.
+        settled: The unsettled properties whose differences the updates cover.
     """
 
     logical_id: str
     resource_type: str
     findings: tuple[Finding, ...]
-    edits: tuple[StateEdit, ...]
+    updates: tuple[BaselineUpdate, ...]
     replan: Callable[[], ResourceAcceptance] = field(repr=False, compare=False)
     refused: tuple[tuple[Finding, str], ...] = ()
     settled: Collection[str] = ()
@@ -90,7 +90,7 @@ class ResourceAcceptance:
     @property
     def is_current(self) -> bool:
         """Whether AWS still has the values that would be written."""
-        return not self.edits or self.replan().edits == self.edits
+        return not self.updates or self.replan().updates == self.updates
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,9 +116,9 @@ class AcceptPlan:
             return 0
         records = self.state.records
         return sum(
-            len(item.edits)
+            len(item.updates)
             for item in self.acceptances
-            if has_editable_baseline(records[item.logical_id], self.state.version)
+            if can_update_baseline(records[item.logical_id], self.state.version)
         )
 
 
@@ -266,8 +266,8 @@ def _write_state(store: StackSource, plan: AcceptPlan, lock: StackLock, redactor
         # Adding nothing raises if the stored acceptances may not be replaced, before the state changes.
         store.control.add_acceptances(ref, "", {})
     store.check_writable(ref, state.origin.etag)
-    edit = partial(_apply_edits, records=state.records, plan=plan)
-    return store.update_baselines(state, edit, lock, redactor)
+    update = partial(_apply_updates, records=state.records, plan=plan)
+    return store.update_baselines(state, update, lock, redactor)
 
 
 def is_acceptable(finding: Finding, settings: ScanSettings) -> bool:
@@ -281,37 +281,37 @@ def _plan_acceptance(result: ResourceScanResult, stack_scan: StackScanDetails) -
     settings = stack_scan.settings
     baseline = result.resolved_baseline
     findings: list[Finding] = []
-    edits: dict[Path, StateEdit] = {}
+    updates: dict[Path, BaselineUpdate] = {}
     refused: list[tuple[Finding, str]] = []
     for item, finding in zip(result.differences, result.findings, strict=True):
         if baseline is None or not is_acceptable(finding, settings):
             continue
-        edit = plan_edit(result, scanner, item)
+        update = plan_update(result, scanner, item)
         state_refusal = ""
-        if edit:
-            state_refusal = find_state_refusal(scanner.state.records[finding.logical_id], baseline, edit)
+        if update:
+            state_refusal = find_state_refusal(scanner.state.records[finding.logical_id], baseline, update)
         if reason := state_refusal or find_refusal(finding, finding.value_hash):
             refused.append((finding, reason))
         else:
             findings.append(finding)
-            if edit:
-                edits[finding.path] = edit
+            if update:
+                updates[finding.path] = update
     return ResourceAcceptance(
         logical_id=result.record.logical_id,
         resource_type=result.record.resource_type,
         findings=tuple(findings),
-        edits=tuple(merge_removals(result.record, [*edits.values()])),
+        updates=tuple(merge_removals(result.record, [*updates.values()])),
         replan=lambda: _plan_acceptance(rescan_resource(scanner, result.record, settings), stack_scan),
         refused=tuple(refused),
-        settled=find_settled(result, edits),
+        settled=find_settled(result, updates),
     )
 
 
-def _apply_edits(
+def _apply_updates(
     original: Mapping[str, Any], records: Mapping[str, ResourceState], plan: AcceptPlan
 ) -> dict[str, Any]:
     """Return cdkd's state with the accepted values, whose properties are no longer marked as unsettled."""
     document = clear_unsettled(original, {item.logical_id: item.settled for item in plan.acceptances})
     for resource in plan.acceptances:
-        edit_baseline(document, resource.logical_id, records[resource.logical_id], resource.edits)
+        update_baseline(document, resource.logical_id, records[resource.logical_id], resource.updates)
     return document

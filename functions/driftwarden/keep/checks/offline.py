@@ -19,7 +19,7 @@ from driftwarden.core.property_paths import is_within, iter_leaves, overlaps
 from driftwarden.keep.template.changes import allows_replacement, requires_replacement
 from driftwarden.keep.template.declarations import DeclarationComparer
 from driftwarden.keep.template.draft import TemplateDraft
-from driftwarden.keep.text.editing import TemplateEdit
+from driftwarden.keep.text.editing import TemplateOperation
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.eligibility import KeepCandidate, build_replacement_refusal
 from driftwarden.keep.values.pairing import normalize
@@ -82,15 +82,17 @@ def check_no_undeployed_change(draft: TemplateDraft, deployed: ResourceState, pa
         raise Refusal(f"The file has an undeployed change of {format_path(path)}", "Choose a value by hand")
 
 
-def check_anchors(before: TemplateDraft, after: TemplateDraft, edits: Sequence[TemplateEdit]) -> None:
+def check_anchors(
+    before: TemplateDraft, after: TemplateDraft, operations: Sequence[TemplateOperation]
+) -> None:
     """Refuse if a YAML anchor also changes what only other stacks read, such as another mapping entry."""
     edited = []
-    for edit in edits:
-        adds_or_removes = edit.mode == "insert" or edit.value is ABSENT
-        if adds_or_removes and isinstance(edit.path[-1], int):
-            edited.append(edit.path[:-1])  # The other elements of the list move.
+    for operation in operations:
+        adds_or_removes = operation.mode == "insert" or operation.value is ABSENT
+        if adds_or_removes and isinstance(operation.path[-1], int):
+            edited.append(operation.path[:-1])  # The other elements of the list move.
         else:
-            edited.append(edit.path)
+            edited.append(operation.path)
 
     changed = _list_changed_leaves(before.source.document, after.source.document)
     side_effects = [path for path in changed if not overlaps(path, edited)]

@@ -21,10 +21,10 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.keep.patching.list_plan import Element, order_list_edits, plan_list_change
+from driftwarden.keep.patching.list_plan import Element, order_list_operations, plan_list_change
 from driftwarden.keep.template.draft import TemplateDraft
 from driftwarden.keep.template.expression_inputs import list_inputs
-from driftwarden.keep.text.editing import TemplateEdit, TemplateText
+from driftwarden.keep.text.editing import TemplateOperation, TemplateText
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.eligibility import build_secret_refusal
 from driftwarden.keep.values.pairing import normalize
@@ -52,35 +52,35 @@ _CONSTRAINTS: Final[Mapping[str, Callable[[str, Any], object]]] = {
 
 
 class ExpressionEditor:
-    """Collects the edits of one file. The methods raise Refusal.
+    """Collects the operations of one file. The methods raise Refusal.
 
     Args:
         draft: The file.
         build_expression: Returns what to write, given a new value and the expression that it replaces.
 
     Attributes:
-        edits: In the order in which they must be applied.
+        operations: In the order in which they must be applied.
         parameters: The new values of parameters.
-        notes: What the user should know about the edits.
+        notes: What the user should know about the operations.
     """
 
     def __init__(self, draft: TemplateDraft, build_expression: Callable[[Any, Any], Any]) -> None:
         self._draft = draft
         self._build_expression = build_expression
-        self.edits: list[TemplateEdit] = []
+        self.operations: list[TemplateOperation] = []
         self.parameters: dict[str, str] = {}
         self.notes: list[str] = []
 
     def apply(self, text: str) -> str:
-        """Return the text with the edits."""
-        for edit in self.edits:
-            text = TemplateText(text).apply(edit)
+        """Return the text with the operations."""
+        for operation in self.operations:
+            text = TemplateText(text).apply(operation)
         return text
 
     def change(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         """Make the expression at `path`, which resolves to `old`, resolve to `new`. Each can be ABSENT.
 
-        The edit is made as deep in the expression as possible, so that the rest keeps its text. The first
+        The change is made as deep in the expression as possible, so that the rest keeps its text. The first
         case that matches applies. `Fn::If` comes first, because even a removal must leave its other branch.
         """
         if old == new:
@@ -127,7 +127,7 @@ class ExpressionEditor:
         """Remove or empty a value. Inactive branches in it stay, because other stacks need them."""
         has_conditional_members = not is_function(expression) and "Fn::If" in list_inputs(expression)
         if not has_conditional_members:
-            self.edits.append(TemplateEdit(path, new))
+            self.operations.append(TemplateOperation(path, new))
         elif isinstance(expression, list):
             self._change_list(path, expression, old, [])
         else:
@@ -136,7 +136,7 @@ class ExpressionEditor:
     def _convert_to_list(self, path: Path, expression: Any, old: Any, new: list[Any]) -> None:
         """Turn a single value, such as a policy's only statement, into a list."""
         if isinstance(old, Mapping):
-            self.edits.append(TemplateEdit(path, [expression], "wrap"))
+            self.operations.append(TemplateOperation(path, [expression], "wrap"))
             self._change_list(path, [expression], [old], new)
             return
 
@@ -146,7 +146,7 @@ class ExpressionEditor:
                 elements.append(expression)
             else:
                 elements.append(self._to_expression(value))
-        self.edits.append(TemplateEdit(path, elements))
+        self.operations.append(TemplateOperation(path, elements))
 
     def _replace_whole_value(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         if is_hidden(old):
@@ -164,7 +164,7 @@ class ExpressionEditor:
             written = to_text(new)  # A quoted number stays quoted.
         else:
             written = self._to_expression(new, expression)
-        self.edits.append(TemplateEdit(path, written))
+        self.operations.append(TemplateOperation(path, written))
 
     def _to_expression(self, value: Any, old_expression: Any = None) -> Any:
         if is_hidden(value):
@@ -180,7 +180,7 @@ class ExpressionEditor:
         path = (*path, "Fn::If", index)
         branch = arguments[index]
         if new is ABSENT and not _is_call(branch, "Fn::If"):
-            self.edits.append(TemplateEdit(path, _NO_VALUE))
+            self.operations.append(TemplateOperation(path, _NO_VALUE))
         else:
             self.change(path, branch, old, new)
 
@@ -208,13 +208,13 @@ class ExpressionEditor:
 
         literal_editor = ExpressionEditor(self._draft, _build_literal)  # Mappings allow no references.
         literal_editor.change(path, entry, old, new)
-        self.edits.extend(literal_editor.edits)
+        self.operations.extend(literal_editor.operations)
 
     def _replace_function(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         """Write a new expression in place of one that has no single input to change, such as `Fn::Join`."""
         _check_function_replaceable(expression, old)
         written = self._to_expression(new, expression)
-        self.edits.append(TemplateEdit(path, written))
+        self.operations.append(TemplateOperation(path, written))
 
         lost_inputs = [name for name in list_inputs(expression) if name not in list_inputs(written)]
         if names := [name for name in lost_inputs if name in self._draft.source.parameters]:
@@ -251,15 +251,15 @@ class ExpressionEditor:
                 written = elements[old.index(value)].expression
             else:
                 written = self._to_expression(value, old_expression)
-            insertions.append(TemplateEdit((*path, position), written, "insert"))
+            insertions.append(TemplateOperation((*path, position), written, "insert"))
 
         removals = []
         for element in plan.removed:
             if _is_call(element.expression, "Fn::If"):  # It loses only this stack's branch.
                 self.change((*path, element.position), element.expression, element.value, ABSENT)
             else:
-                removals.append(TemplateEdit((*path, element.position), ABSENT))
-        self.edits.extend(order_list_edits(removals, insertions))
+                removals.append(TemplateOperation((*path, element.position), ABSENT))
+        self.operations.extend(order_list_operations(removals, insertions))
 
     def _list_elements(self, expressions: list[Any], values: list[Any]) -> list[Element]:
         """Match a list's resolved values with its expressions, skipping those that give `AWS::NoValue`."""
@@ -278,7 +278,7 @@ class ExpressionEditor:
         document = try_parse_json(text)
         editor.change((), document, document, new)
         is_object = text.lstrip().startswith("{")
-        replaces_whole_document = any(not edit.path for edit in editor.edits)
+        replaces_whole_document = any(not operation.path for operation in editor.operations)
         if is_object and not replaces_whole_document:
             return editor.apply(text)
         return json.dumps(new)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from driftwarden.keep.text.editing import TemplateEdit
+from driftwarden.keep.text.editing import TemplateOperation
 from driftwarden.keep.values.pairing import pair_elements
 
 
@@ -73,10 +73,10 @@ def plan_list_change(elements: Sequence[Element], new: Sequence[Any], end_positi
     )
 
 
-def order_list_edits(
-    removals: Sequence[TemplateEdit], insertions: Sequence[TemplateEdit]
-) -> list[TemplateEdit]:
-    """Return the edits from the end of the list to its start, so that none shifts the next one's position."""
+def order_list_operations(
+    removals: Sequence[TemplateOperation], insertions: Sequence[TemplateOperation]
+) -> list[TemplateOperation]:
+    """Return the operations from the list's end to its start, so that none shifts the next one's position."""
     # The sort is stable. At one position, the removal comes first, or it would hit an inserted element.
     # The insertions follow from last to first, because each goes before the previous one.
-    return sorted([*removals, *reversed(insertions)], key=lambda edit: edit.path[-1], reverse=True)
+    return sorted([*removals, *reversed(insertions)], key=lambda operation: operation.path[-1], reverse=True)

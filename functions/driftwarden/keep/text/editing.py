@@ -1,8 +1,8 @@
 """Change single values in YAML or JSON text, and leave all other characters as they are.
 
 Loading and dumping a file would lose its comments and layout. This module finds the range of characters of
-each value, and replaces only that. For example, `TemplateEdit(("Delay",), 9)` turns `Delay: 1 # seconds` into
-`Delay: 9 # seconds`. `render.py` writes the new values.
+each value, and replaces only that. For example, `TemplateOperation(("Delay",), 9)` turns
+`Delay: 1 # seconds` into `Delay: 9 # seconds`. `render.py` writes the new values.
 
 YAML's flow style has brackets, as in `[a, b]` and all JSON. Its block style has a line for each member of a
 map or a list.
@@ -25,7 +25,7 @@ _ANCHOR: Final = re.compile(r"&\S+ +")
 
 
 @dataclass(frozen=True, slots=True)
-class TemplateEdit:
+class TemplateOperation:
     """Sets the value at a path of the parsed file. ABSENT removes it, and missing maps are created."""
 
     path: Path = field(repr=False)
@@ -43,37 +43,37 @@ class TemplateText:
         self._tree = NodeTree(text, is_json=self._renderer.is_json)
         self._splicer = _Splicer(text, self._tree.scalars)
 
-    def apply(self, edit: TemplateEdit) -> str:
-        """Return the whole text after an edit. A path through an alias changes the anchor."""
-        parent, depth = self._tree.find(edit.path[:-1])
-        key = edit.path[depth]  # The last step of the path, or the first one that the file lacks.
+    def apply(self, operation: TemplateOperation) -> str:
+        """Return the whole text after an operation. A path through an alias changes the anchor."""
+        parent, depth = self._tree.find(operation.path[:-1])
+        key = operation.path[depth]  # The last step of the path, or the first one that the file lacks.
         exists = key in parent.members
-        if edit.value is ABSENT and not exists:
+        if operation.value is ABSENT and not exists:
             # The parsed file has the value, but the text of this map does not, so `<<` must supply it.
             raise Refusal("The value comes from a YAML merge key")
 
         # To set `A.B.C` in a file that has only `A`, add `B: {C: value}`.
-        value = edit.value
-        for missing_key in reversed(edit.path[depth + 1 :]):
+        value = operation.value
+        for missing_key in reversed(operation.path[depth + 1 :]):
             value = {missing_key: value}
 
-        if not exists or edit.mode == "insert":
+        if not exists or operation.mode == "insert":
             if not parent.members:
-                return self._rewrite_parent(edit.path[:depth], key, value)
+                return self._rewrite_parent(operation.path[:depth], key, value)
             return self._insert(parent, key, value)
         if value is ABSENT:
             if len(parent.members) == 1:
-                return self._rewrite_parent(edit.path[:depth], key, ABSENT)
+                return self._rewrite_parent(operation.path[:depth], key, ABSENT)
             return self._remove(parent, key)
 
         node = parent.members[key]
-        if edit.mode == "wrap" and self._has_room_for_dash(node):
+        if operation.mode == "wrap" and self._has_room_for_dash(node):
             return self._splicer.splice(node.start - len(_DASH), node.start, _DASH)
         return self._replace(parent, key, value)
 
     def _rewrite_parent(self, parent_path: Path, key: str | int, value: Any) -> str:
         """Add a first member or remove the last one. Block style has no empty map or list to edit."""
-        return self.apply(TemplateEdit(parent_path, _build_collection(key, value)))
+        return self.apply(TemplateOperation(parent_path, _build_collection(key, value)))
 
     def mask(self, paths: list[Path], mask: str) -> str:
         """Return the text with the scalars at the paths masked. The lines keep their numbers."""

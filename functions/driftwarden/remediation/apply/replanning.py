@@ -84,7 +84,7 @@ class Replanner:
             restored_paths = job.paths & {change.path_segments for change in job.step.changes}
 
         if removal := self._plan_removal():
-            removed_paths = [path for path in removal.edits if path in job.paths]
+            removed_paths = [path for path in removal.corrections if path in job.paths]
             desired = removal.apply(restored, removed_paths)
         else:
             removed_paths = []

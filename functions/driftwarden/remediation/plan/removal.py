@@ -6,8 +6,8 @@ require explicit approval.
 Unless it is refused, a value is removed by the first method that applies:
 
 1. An added child, such as a subscription, is deleted with a request of its own.
-2. A value whose earlier or initial value is known is overwritten with that (`ValueEdit`).
-3. Any other is taken out of its property (`RemovalEdit`). If AWS cannot unset it, its default is written.
+2. A value whose earlier or initial value is known is overwritten with that (`ValueReplacement`).
+3. Any other is taken out of its property (`ValueRemoval`). If AWS cannot unset it, its default is written.
 
 Each method is tried in a dry run.
 """
@@ -32,9 +32,9 @@ from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import PlannedResource, PlanRisk, RemovableResource, sort_by_severity
 from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.plan.child_removal import plan_child_removal
-from driftwarden.remediation.plan.edit_planner import EditPlanner, RemovalAttempt
+from driftwarden.remediation.plan.correction_planner import CorrectionPlanner, RemovalAttempt
+from driftwarden.remediation.plan.corrections import ValueRemoval, ValueReplacement, apply_corrections
 from driftwarden.remediation.plan.items import ItemBuilder
-from driftwarden.remediation.plan.removal_edits import RemovalEdit, ValueEdit, apply_edits
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal
 from driftwarden.remediation.safeguards.target_values import choose_target, has_replacement
 from driftwarden.remediation.write.desired import DesiredProperties
@@ -53,15 +53,15 @@ _UNKNOWN_ACCEPTANCES_REASON: Final = "the accepted values could not be loaded, a
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ResolvedRemoval:
-    """A planned removal with its risks, and its unredacted edits by printed path. Never stored."""
+    """A planned removal with its risks, and its unredacted corrections by printed path. Never stored."""
 
     removal: RemovableResource
-    edits: Mapping[Path, RemovalEdit | ValueEdit] = field(repr=False)
+    corrections: Mapping[Path, ValueRemoval | ValueReplacement] = field(repr=False)
     risks: Sequence[PlanRisk]
 
     def apply(self, desired: DesiredProperties, paths: Iterable[Path]) -> DesiredProperties:
         """Return a copy of `desired` without the undeclared values at `paths`."""
-        return apply_edits(desired, [self.edits[path] for path in paths])
+        return apply_corrections(desired, [self.corrections[path] for path in paths])
 
 
 def plan_removal(
@@ -130,15 +130,17 @@ class _RemovalPlanner:
         self.scanner = scanner
         self.context = scanner.context
         self.blocker = find_removal_blocker(result, scanner.state)
-        self.editor = EditPlanner(result, baseline, scanner.context, runner)
+        self.correction_planner = CorrectionPlanner(result, baseline, scanner.context, runner)
 
     def plan(self, differences: Sequence[Difference], checks: ResourceChecks) -> ResolvedRemoval:
         attempts: dict[Path, RemovalAttempt] = {
             item.printed_path: self._plan_value(item, checks) for item in differences
         }
-        edits = {path: attempt.edit for path, attempt in attempts.items() if attempt.edit}
-        possible_alone = {path: edit for path, edit in edits.items() if not attempts[path].method.cannot}
-        conflicts = self.editor.find_conflicts(possible_alone)
+        corrections = {path: attempt.correction for path, attempt in attempts.items() if attempt.correction}
+        possible_alone = {
+            path: correction for path, correction in corrections.items() if not attempts[path].method.cannot
+        }
+        conflicts = self.correction_planner.find_conflicts(possible_alone)
 
         builder = ItemBuilder(checks)
         items = []
@@ -160,7 +162,7 @@ class _RemovalPlanner:
             items=sort_by_severity(items),
             live_hash=compute_live_hash(self.record, self.baseline, self.live, self.context),
         )
-        return ResolvedRemoval(removal=removal, edits=edits, risks=risks)
+        return ResolvedRemoval(removal=removal, corrections=corrections, risks=risks)
 
     def _find_refusal(self, difference: Difference, checks: ResourceChecks) -> str:
         """Return why a value must not be removed by any method, or ""."""
@@ -192,8 +194,8 @@ class _RemovalPlanner:
                 addition = children.additions[difference.path]
                 return RemovalAttempt(plan_child_removal(addition, children.read, self.runner))
             if has_replacement(difference):
-                return self.editor.plan_replacement(difference)
-            return self.editor.plan_unset(difference)
+                return self.correction_planner.plan_replacement(difference)
+            return self.correction_planner.plan_unset(difference)
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
             # One malformed value must not block the removal of others.
             name = f"{self.record.logical_id} ({self.record.resource_type})"

@@ -10,7 +10,7 @@ from driftwarden.core.errors import LockHeld
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import writer
 from driftwarden.remediation.apply.verification import WriteVerifier
-from driftwarden.remediation.plan.edit_planner import EditPlanner
+from driftwarden.remediation.plan.correction_planner import CorrectionPlanner
 from driftwarden.remediation.text.plans import render_revert_plan
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.state import StackLock
@@ -69,7 +69,7 @@ def test_removal_planning_error_is_shown(sandbox: Sandbox, monkeypatch: pytest.M
         ResourceId=sandbox.state.records["Broken"].physical_id,
         Tags=[{"Key": "a", "Value": "b"}],
     )
-    monkeypatch.setattr(EditPlanner, "plan_unset", lambda *_: int("x"))
+    monkeypatch.setattr(CorrectionPlanner, "plan_unset", lambda *_: int("x"))
     plan = sandbox.plan()
     assert (len(plan.resources), plan.removals[0].removable) == (1, ())
     assert "NOT removable — a value has an unexpected shape" in repr(

@@ -16,9 +16,9 @@ from driftwarden.core.redacted import PrintedPath
 from driftwarden.remediation.model.items import PlannedChange, PlannedRemoval, RemovalMethod
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanRisk, RemovableResource
 from driftwarden.remediation.plan.child_removal import plan_child_removal
+from driftwarden.remediation.plan.corrections import ValueRemoval
 from driftwarden.remediation.plan.policy_copies import find_copy_refusal, select_copies
 from driftwarden.remediation.plan.removal import find_removal_blocker, find_standing_refusal
-from driftwarden.remediation.plan.removal_edits import RemovalEdit
 from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.resources.spec.children import Removal
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -122,11 +122,11 @@ def test_paths_with_the_same_risk_share_a_warning(paths: Sequence[str], subject:
     ],
 )
 def test_removal_keeps_the_rest_of_a_value(live: Any, edit: dict[str, Any], expected: Any) -> None:
-    assert RemovalEdit(("P",), **edit).apply({"P": live}).get("P", ABSENT) == expected
+    assert ValueRemoval(("P",), **edit).apply({"P": live}).get("P", ABSENT) == expected
 
 
 def test_removal_does_not_create_the_parent_of_its_value() -> None:
-    assert RemovalEdit(("P", "Q"), removed=1, replacement=9).apply({}) == {}
+    assert ValueRemoval(("P", "Q"), removed=1, replacement=9).apply({}) == {}
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.plan.edit_planner import EditPlanner
+from driftwarden.remediation.plan.correction_planner import CorrectionPlanner
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.warnings import RevertWarning
@@ -229,6 +229,6 @@ def test_attribute_without_a_known_default_is_refused() -> None:
     attributes = [{"Key": "next_year.mode", "Value": "on"}]
     record = Mock(resource_type="AWS::ElasticLoadBalancingV2::LoadBalancer")
     result = Mock(record=record, live={"Type": "application", "LoadBalancerAttributes": attributes})
-    planner = EditPlanner(result, Mock(), Mock(), Mock())
+    planner = CorrectionPlanner(result, Mock(), Mock(), Mock())
     attempt = planner.plan_unset(Difference(path=("LoadBalancerAttributes",), live=attributes))
     assert attempt.method.cannot.startswith("the attribute's default is unknown")

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.state_edits import StateEdit, edit_baseline
+from driftwarden.remediation.baseline_updates import BaselineUpdate, update_baseline
 from tests.support.reverts.planning import expect_resolved, list_removals, plan_subject
 from tests.support.scanners import make_record
 
@@ -45,6 +45,6 @@ def test_accepted_layer_gets_its_live_position_in_the_state() -> None:
     live = build_layers("a:1 b:1")
     row = {"observedProperties": build_layers("b:1")}
     record = make_record("Lambda::Function", {}, observed=build_layers("b:1"))
-    edit = StateEdit(path=("Layers", f"{PREFIX}a"), value=f"{PREFIX}a:1", order=live["Layers"])
-    edit_baseline({"resources": {"Function": row}}, "Function", record, [edit])
+    edit = BaselineUpdate(path=("Layers", f"{PREFIX}a"), value=f"{PREFIX}a:1", order=live["Layers"])
+    update_baseline({"resources": {"Function": row}}, "Function", record, [edit])
     assert row["observedProperties"] == live

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import shlex
 
-from driftwarden.cli.lookup.rule_edit import could_be_credential
+from driftwarden.cli.lookup.rule_draft import could_be_credential
 from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession

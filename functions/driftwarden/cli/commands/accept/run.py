@@ -13,11 +13,11 @@ from driftwarden.cli.commands.accept import AcceptOptions
 from driftwarden.cli.commands.accept.review import NotAcceptableError, review_finding
 from driftwarden.cli.exit_codes import FAILED, PARTIAL, SUCCESS
 from driftwarden.cli.lookup.rescan import confirm_hidden, rescan_stacks
-from driftwarden.cli.lookup.rule_edit import (
-    RuleEdit,
+from driftwarden.cli.lookup.rule_draft import (
+    RuleFileDraft,
     could_be_credential,
-    edit_local_rules,
     format_credential_caution,
+    open_local_rules,
     open_stack_control,
 )
 from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding, Target
@@ -72,7 +72,7 @@ def run_accept(options: AcceptOptions) -> int:
 
     store: _LocalStore | _BucketStore
     if options.ignore_file:
-        store = _LocalStore(session, options, edit_local_rules(session, options.ignore_file), selector)
+        store = _LocalStore(session, options, open_local_rules(session, options.ignore_file), selector)
     else:
         controls = {target.stored.stack: open_stack_control(session, target.stored) for target in targets}
         store = _BucketStore(session, options, controls)
@@ -148,7 +148,7 @@ class _LocalStore:
 
     session: CommandSession
     options: AcceptOptions
-    edit: RuleEdit
+    draft: RuleFileDraft
     selector: FindingSelector
 
     def accept(self, reviewed: Sequence[_Reviewed]) -> bool:
@@ -157,27 +157,27 @@ class _LocalStore:
         reason = session.redactor.sanitize_text(self.options.reason)
         for item, value in reviewed:
             rule = format_ignore_rule(item.stack.name, value.finding, reason, pins_value=True)
-            self.edit.add(rule, self.options.expires)
-        self.edit.preview(session)
+            self.draft.add(rule, self.options.expires)
+        self.draft.preview(session)
         for item, value in reviewed:
             if could_be_credential(value.finding):
                 session.out.print_lines([format_credential_caution(item)])
-            for other in self.edit.list_other_values(item):
+            for other in self.draft.list_other_values(item):
                 session.out.warn(
                     f"{other} hides another value of {item.location}. Delete it if it is outdated."
                 )
-        question = f"{_format_request(len(reviewed), self.options.expires)} in {self.edit.location}?"
+        question = f"{_format_request(len(reviewed), self.options.expires)} in {self.draft.location}?"
         if not session.confirm(question, assume_yes=self.options.yes):
             return False
-        self.edit.save()
+        self.draft.save()
         return True
 
     def withdraw(self, targets: Sequence[Target]) -> int:
-        self.edit.remove(self.selector.load(targets, allows_ended=False), only_pinned=True)
-        self.edit.preview(self.session)
-        if not self.session.confirm(f"Change {self.edit.location}?", assume_yes=self.options.yes):
+        self.draft.remove(self.selector.load(targets, allows_ended=False), only_pinned=True)
+        self.draft.preview(self.session)
+        if not self.session.confirm(f"Change {self.draft.location}?", assume_yes=self.options.yes):
             return FAILED
-        self.edit.save()
+        self.draft.save()
         return SUCCESS
 
 

@@ -11,13 +11,13 @@ from driftwarden.cli.commands.ignore.matches import find_matches, format_matches
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.findings import StoredFinding
 from driftwarden.cli.lookup.rescan import confirm_hidden, rescan_stacks
-from driftwarden.cli.lookup.rule_edit import (
-    RuleEdit,
+from driftwarden.cli.lookup.rule_draft import (
+    RuleFileDraft,
     could_be_credential,
-    edit_local_rules,
-    edit_stored_rules,
     format_credential_caution,
+    open_local_rules,
     open_stack_control,
+    open_stored_rules,
 )
 from driftwarden.cli.lookup.rule_matching import is_written_by
 from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
@@ -53,35 +53,35 @@ def run_ignore(options: IgnoreOptions) -> int:
     selector = FindingSelector(session)
     targets = selector.locate(options.ids)
     by_file = group_by(targets, lambda target: locate_rules(session, target.stored))
-    edits = {key: _open_rule_file(session, group[0].stored) for key, group in by_file.items()}
+    drafts = {key: _open_rule_file(session, group[0].stored) for key, group in by_file.items()}
     findings = selector.load(targets, allows_ended=True)
 
     matches = []
     for key, group in group_by(findings, lambda item: locate_rules(session, item.stored)).items():
-        matches += _plan_change(session, options, selector, edits[key], group)
+        matches += _plan_change(session, options, selector, drafts[key], group)
 
-    if changed := [edit for edit in edits.values() if edit.has_changes]:
-        locations = " and ".join(edit.location for edit in changed)
+    if changed := [draft for draft in drafts.values() if draft.has_changes]:
+        locations = " and ".join(draft.location for draft in changed)
         if not session.confirm(f"Change {locations}?", assume_yes=options.yes):
             return FAILED
-        for edit in changed:
-            edit.save()
+        for draft in changed:
+            draft.save()
     if selector.reports:
         _update_status(session, options, findings, matches)
     return SUCCESS
 
 
-def _open_rule_file(session: CommandSession, stored: StoredFinding) -> RuleEdit:
+def _open_rule_file(session: CommandSession, stored: StoredFinding) -> RuleFileDraft:
     if session.ignore_file:
-        return edit_local_rules(session, session.ignore_file)
-    return edit_stored_rules(session, open_stack_control(session, stored))
+        return open_local_rules(session, session.ignore_file)
+    return open_stored_rules(session, open_stack_control(session, stored))
 
 
 def _plan_change(
     session: CommandSession,
     options: IgnoreOptions,
     selector: FindingSelector,
-    edit: RuleEdit,
+    draft: RuleFileDraft,
     findings: Sequence[SelectedFinding],
 ) -> list[SelectedFinding]:
     """Prepare and print the change of one rule file, and return all findings that it affects."""
@@ -89,25 +89,25 @@ def _plan_change(
     cautions: list[StyledLine] = []
     if options.withdraw:
         title = "Findings that these rules hide"
-        rules = edit.remove(findings)
+        rules = draft.remove(findings)
     else:
         title = "Findings that this would hide"
         rules = []
         for item, finding in zip(findings, values, strict=True):
-            rule = edit.add(_format_rule(session, options, item, finding), options.expires)
+            rule = draft.add(_format_rule(session, options, item, finding), options.expires)
             rules.append(rule)
             cautions += _iter_cautions(session, rule, item, finding)
-            for other in edit.list_longer_rules(rule, item):
+            for other in draft.list_longer_rules(rule, item):
                 session.out.warn(
                     f"{other} still hides {item.location} after {rule.expires}. Remove it with --withdraw, "
                     "and then repeat this command."
                 )
-    if not edit.has_changes:
+    if not draft.has_changes:
         noun = "this rule" if len(rules) == 1 else "these rules"
-        session.out.print_line(f"{edit.location} already has {noun}.")
+        session.out.print_line(f"{draft.location} already has {noun}.")
         return []
 
-    edit.preview(session)
+    draft.preview(session)
     found = find_matches(session, selector, rules, is_ignored=options.withdraw)
     by_file = group_by(found, lambda item: locate_rules(session, item.stored))
     matches = by_file.pop(locate_rules(session, findings[0].stored), [])

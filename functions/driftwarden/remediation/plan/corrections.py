@@ -1,4 +1,4 @@
-"""Edits that take undeclared values out of a resource's properties. Their values are not redacted."""
+"""Corrections that take undeclared values out of a resource's properties. Their values are not redacted."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from driftwarden.remediation.write.desired import DesiredProperties
 
 
 @dataclass(frozen=True, slots=True)
-class RemovalEdit:
+class ValueRemoval:
     """Removes elements from a list or map, or any other value entirely."""
 
     path: Path
@@ -27,8 +27,10 @@ class RemovalEdit:
         """Return a copy of the properties without the removed value."""
         if not isinstance(get_value(values, self.path[:-1]), Mapping):
             return values
-        edited: Properties = replace_value(values, self.path, self._remove_from(get_value(values, self.path)))
-        return edited
+        corrected: Properties = replace_value(
+            values, self.path, self._remove_from(get_value(values, self.path))
+        )
+        return corrected
 
     def _remove_from(self, value: Any) -> Any:
         rest = _subtract(value, self.removed)
@@ -42,7 +44,7 @@ class RemovalEdit:
 
 
 @dataclass(frozen=True, slots=True)
-class ValueEdit:
+class ValueReplacement:
     """Overwrites an undeclared value or attribute."""
 
     resource_type: str
@@ -54,12 +56,16 @@ class ValueEdit:
         return {**values, **replace_element(self.resource_type, values, self.path, self.value)}
 
 
-def apply_edits(desired: DesiredProperties, edits: Sequence[RemovalEdit | ValueEdit]) -> DesiredProperties:
-    """Return a copy of `desired` with the edits applied, and their properties marked as drifted."""
+def apply_corrections(
+    desired: DesiredProperties, corrections: Sequence[ValueRemoval | ValueReplacement]
+) -> DesiredProperties:
+    """Return a copy of `desired` with the corrections applied, and their properties marked as drifted."""
     values: Properties = desired.values
-    for edit in edits:
-        values = edit.apply(values)
-    return replace(desired, values=dict(values), drifted=desired.drifted | {str(e.path[0]) for e in edits})
+    for correction in corrections:
+        values = correction.apply(values)
+    return replace(
+        desired, values=dict(values), drifted=desired.drifted | {str(e.path[0]) for e in corrections}
+    )
 
 
 def _subtract(value: Any, removed: Any) -> Any:

@@ -1,7 +1,7 @@
-"""Plan the edits that remove undeclared values, such as an added tag, from a resource's properties.
+"""Plan the corrections that remove undeclared values, such as an added tag, from a resource's properties.
 
-Each edit is tried in a dry run. The resulting `RemovalMethod` says `how` the value is removed, or why it
-`cannot` be.
+Each correction is tried in a dry run. The resulting `RemovalMethod` says `how` the value is removed, or why
+it `cannot` be.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from driftwarden.core.keyed_lists import get_element_name, index_entries
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import RefusalKind
-from driftwarden.remediation.plan.removal_edits import RemovalEdit, ValueEdit, apply_edits
+from driftwarden.remediation.plan.corrections import ValueRemoval, ValueReplacement, apply_corrections
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses, list_warnings
 from driftwarden.remediation.safeguards.initial_values import is_initial
 from driftwarden.remediation.safeguards.preconditions import find_blockers
@@ -47,7 +47,7 @@ Source: the CloudWatch Logs, CloudTrail and Config user guides.
 
 @dataclass(frozen=True, slots=True)
 class _Trial:
-    """The live properties with some edits applied, and the dry run that writes them."""
+    """The live properties with some corrections applied, and the dry run that writes them."""
 
     desired: DesiredProperties
     run: DryRun
@@ -62,17 +62,17 @@ class RemovalAttempt:
 
     Attributes:
         method: How the value is removed, or why it cannot be. Redacted.
-        edit: The edit of a property that was tried, if any.
+        correction: The correction of a property that was tried, if any.
         dependents: The other properties that must change along with it.
     """
 
     method: RemovalMethod
-    edit: RemovalEdit | ValueEdit | None = field(default=None, repr=False)
+    correction: ValueRemoval | ValueReplacement | None = field(default=None, repr=False)
     dependents: Sequence[Dependent] = ()
 
 
-class EditPlanner:
-    """Plans the edits that remove undeclared values from one resource's properties."""
+class CorrectionPlanner:
+    """Plans the corrections that remove undeclared values from one resource's properties."""
 
     def __init__(
         self,
@@ -88,72 +88,80 @@ class EditPlanner:
         self.runner = runner
 
     def plan_replacement(self, target: Difference) -> RemovalAttempt:
-        """Plan an edit that overwrites a value with its earlier or initial one, `target.expected`."""
-        edit = ValueEdit(self.record.resource_type, target.path, target.expected)
-        trial = self._simulate(edit)
+        """Plan a correction that overwrites a value with its earlier or initial one, `target.expected`."""
+        correction = ValueReplacement(self.record.resource_type, target.path, target.expected)
+        trial = self._simulate(correction)
         if reason := self._find_held_data(target, trial.desired):
             trial = trial.refuse(reason)
         how = "set to AWS's initial value" if is_initial(target) else "set to its earlier value"
-        return self._build_attempt(edit, trial, how)
+        return self._build_attempt(correction, trial, how)
 
     def plan_unset(self, difference: Difference) -> RemovalAttempt:
-        """Plan an edit that takes a value out of its property, or else writes its default."""
+        """Plan a correction that takes a value out of its property, or else writes its default."""
         change = _wrap_element(difference, self.record.resource_type)
         prop = get_property(self.record.resource_type, change.path)
         removed = change.live
         if is_tag_property(prop.name):
             removed = _drop_service_tags(change.live, self.record)
-        edit = RemovalEdit(change.path, removed)
+        correction = ValueRemoval(change.path, removed)
         # A key-value attribute cannot be unset, so it gets its default.
         if prop.spec.kind is ComparisonKind.ATTRIBUTES:
             initial = index_entries(prop.get_initial_value(resource=self.live))
-            edit = replace(edit, defaults=[initial[key] for key in index_entries(removed) if key in initial])
-            if not edit.defaults:
+            correction = replace(
+                correction, defaults=[initial[key] for key in index_entries(removed) if key in initial]
+            )
+            if not correction.defaults:
                 return RemovalAttempt(
                     RemovalMethod(cannot=f"the attribute's default is unknown; {RESTORE_BY_HAND}")
                 )
 
         # If AWS cannot unset the value, try to write its default instead.
-        trial = self._simulate(edit)
+        trial = self._simulate(correction)
         default = prop.get_default(self._get_live_parent(change.path))
         if trial.run.blocker and default is not ABSENT:
-            fallback = RemovalEdit(change.path, removed, default)
+            fallback = ValueRemoval(change.path, removed, default)
             fallback_trial = self._simulate(fallback)
             if not fallback_trial.run.blocker:
-                edit = fallback
+                correction = fallback
                 trial = fallback_trial
 
         if reason := self._find_refusal_reason(prop, change, removed, trial.desired):
             trial = trial.refuse(reason)
-        return self._build_attempt(edit, trial, _describe_edit(edit, trial.run))
+        return self._build_attempt(correction, trial, _describe_correction(correction, trial.run))
 
-    def find_conflicts(self, edits: Mapping[Path, RemovalEdit | ValueEdit]) -> dict[Path, RemovalMethod]:
-        """Return refusals for edits, last first, until the rest can be applied together.
+    def find_conflicts(
+        self, corrections: Mapping[Path, ValueRemoval | ValueReplacement]
+    ) -> dict[Path, RemovalMethod]:
+        """Return refusals for corrections, last first, until the rest can be applied together.
 
         For example, each of two egress rules can be removed, but not both.
         """
         refused = {}
-        remaining = list(edits)
+        remaining = list(corrections)
         while len(remaining) > 1:
-            blocker = self._simulate(*(edits[path] for path in remaining)).run.blocker
+            blocker = self._simulate(*(corrections[path] for path in remaining)).run.blocker
             if not blocker:
                 break
             last = remaining.pop()
             refused[last] = RemovalMethod(cannot=f"together with the other removals, {blocker.reason}")
         return refused
 
-    def _build_attempt(self, edit: RemovalEdit | ValueEdit, trial: _Trial, how: str) -> RemovalAttempt:
+    def _build_attempt(
+        self, correction: ValueRemoval | ValueReplacement, trial: _Trial, how: str
+    ) -> RemovalAttempt:
         redact = self.baseline.redactor.redact_text
         if trial.run.blocker:
-            return RemovalAttempt(RemovalMethod(cannot=redact(trial.run.blocker.reason)), edit)
+            return RemovalAttempt(RemovalMethod(cannot=redact(trial.run.blocker.reason)), correction)
 
         complete = add_dependents(self.record.resource_type, trial.desired, self.live)
         declared = list_warnings(self.record, complete.desired, self.live)
         warnings = tuple(map(redact, (*declared, *trial.run.warnings)))
-        return RemovalAttempt(RemovalMethod(how=redact(how), warnings=warnings), edit, complete.dependents)
+        return RemovalAttempt(
+            RemovalMethod(how=redact(how), warnings=warnings), correction, complete.dependents
+        )
 
-    def _simulate(self, *edits: RemovalEdit | ValueEdit) -> _Trial:
-        desired = apply_edits(DesiredProperties(values=dict(self.live)), edits)
+    def _simulate(self, *corrections: ValueRemoval | ValueReplacement) -> _Trial:
+        desired = apply_corrections(DesiredProperties(values=dict(self.live)), corrections)
         blockers = find_blockers(self.record, desired, self.live, self.context)
         if blocked := desired.drifted & blockers.keys():
             return _Trial(desired, DryRun(blocker=blockers[min(blocked)]))
@@ -192,9 +200,11 @@ class EditPlanner:
         return {}
 
 
-def _describe_edit(edit: RemovalEdit, run: DryRun) -> str:
-    if edit.defaults or edit.replacement is not ABSENT:
-        return f"set to the documented default, {to_json_value(edit.defaults or edit.replacement)!r}"
+def _describe_correction(correction: ValueRemoval, run: DryRun) -> str:
+    if correction.defaults or correction.replacement is not ABSENT:
+        return (
+            f"set to the documented default, {to_json_value(correction.defaults or correction.replacement)!r}"
+        )
     return " and ".join(run.operations).replace("UpdateResource", "a Cloud Control update")
 
 

@@ -1,6 +1,6 @@
 """Work out where and how cdkd's `state.json` stores an accepted live value.
 
-An edit changes the resource's baseline: `observedProperties`, or else the declared `properties`.
+An update changes the resource's baseline: `observedProperties`, or else the declared `properties`.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _LAST_VERSION_WITH_EDITED_PROPERTIES: Final = 11
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StateEdit:
+class BaselineUpdate:
     """One live value for cdkd's state. It may be secret, and ABSENT removes the key.
 
     `order` is the live list of an element.
@@ -50,34 +50,38 @@ class StateEdit:
     order: Any = field(default=ABSENT, repr=False, compare=False)
 
 
-def plan_edit(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> StateEdit | None:
-    """Return the edit for a difference, or None if cdkd's state has no place for it, as for an addition."""
+def plan_update(
+    result: ResourceScanResult, scanner: ResourceScanner, item: Difference
+) -> BaselineUpdate | None:
+    """Return the update for a difference, or None if cdkd's state has no place for it, as for an addition."""
     is_in_state = item.revertible and item.kind is not Kind.ADDITION and not item.hides_values
     if scanner.state.ref.source is not SourceKind.CDKD or not is_in_state:
         return None
     if item.target and has_unequal_copies(result):
         return None  # The state has one document for all roles of a policy, but their copies differ.
     if item.parent:
-        return StateEdit(path=item.path, value=item.live, order=item.parent.live)
-    return _locate_edit(result, scanner, item)
+        return BaselineUpdate(path=item.path, value=item.live, order=item.parent.live)
+    return _locate_update(result, scanner, item)
 
 
-def _locate_edit(resource: ResourceScanResult, scanner: ResourceScanner, change: Difference) -> StateEdit:
-    """Return the baseline path to edit and the live value to store there.
+def _locate_update(
+    resource: ResourceScanResult, scanner: ResourceScanner, change: Difference
+) -> BaselineUpdate:
+    """Return the baseline path to update and the live value to store there.
 
-    A change can be inside a JSON string or below a missing key. The edit then replaces the nearest ancestor
+    A change can be inside a JSON string or below a missing key. The update then replaces the nearest ancestor
     that the baseline can store.
     """
     path = _find_storable_path(resource.record.baseline, change.path)
     if len(path) == len(change.path):
-        return StateEdit(path=path, value=_drop_sibling_elements(resource, scanner, change))
+        return BaselineUpdate(path=path, value=_drop_sibling_elements(resource, scanner, change))
 
     live = _get_live_property(resource, str(change.path[0]))
     for step in change.path[1 : len(path)]:
         if not isinstance(live, Mapping):
-            return StateEdit(path=path, value=ABSENT)
+            return BaselineUpdate(path=path, value=ABSENT)
         live = live.get(step, ABSENT)
-    return StateEdit(path=path, value=live)
+    return BaselineUpdate(path=path, value=live)
 
 
 def _find_storable_path(baseline: Mapping[str, Any], path: Path) -> Path:
@@ -117,59 +121,59 @@ def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanne
     return differ.remove_sibling_values(prop, change.expected, change.live)
 
 
-def find_state_refusal(record: ResourceState, baseline: ResolvedBaseline, edit: StateEdit) -> str:
+def find_state_refusal(record: ResourceState, baseline: ResolvedBaseline, update: BaselineUpdate) -> str:
     """Return why a live value must not be stored in the state, or ""."""
-    for write in _list_writes_to_check(record, edit):
+    for write in _list_writes_to_check(record, update):
         recorded = get_nested_value(record.baseline, write.path)
         if reason := check_state_write(record, write.path, recorded, write.value, baseline.redactor):
             return reason
-    if mask_value(edit.path, edit.value, baseline, record) != edit.value:
+    if mask_value(update.path, update.value, baseline, record) != update.value:
         return "the value in AWS may be a secret; put a reference into the template and deploy"
     return ""
 
 
-def _list_writes_to_check(record: ResourceState, edit: StateEdit) -> list[StateEdit]:
-    edited = replace_element(record.resource_type, record.baseline, edit.path, edit.value, edit.order)
-    parent = get_value(edited, edit.path[:-1])
+def _list_writes_to_check(record: ResourceState, update: BaselineUpdate) -> list[BaselineUpdate]:
+    updated = replace_element(record.resource_type, record.baseline, update.path, update.value, update.order)
+    parent = get_value(updated, update.path[:-1])
     if not isinstance(parent, list):
-        return [edit]
+        return [update]
 
     # The state stores a list as a whole. The element's path is checked too, because its key may be a secret.
-    whole_list = StateEdit(path=edit.path[:-1], value=parent)
-    path_only = StateEdit(path=edit.path, value=ABSENT)
+    whole_list = BaselineUpdate(path=update.path[:-1], value=parent)
+    path_only = BaselineUpdate(path=update.path, value=ABSENT)
     return [whole_list, path_only]
 
 
-def has_editable_baseline(record: ResourceState, version: int) -> bool:
+def can_update_baseline(record: ResourceState, version: int) -> bool:
     """Return whether a state of this version can store a resource's accepted values."""
     return record.cdkd_capture is not None or version <= _LAST_VERSION_WITH_EDITED_PROPERTIES
 
 
-def edit_baseline(
-    document: dict[str, Any], logical_id: str, record: ResourceState, edits: Iterable[StateEdit]
+def update_baseline(
+    document: dict[str, Any], logical_id: str, record: ResourceState, updates: Iterable[BaselineUpdate]
 ) -> None:
-    """Apply the edits of one resource to the parsed `state.json`, in place."""
-    if not has_editable_baseline(record, document.get("version", 1)):
+    """Apply the updates of one resource to the parsed `state.json`, in place."""
+    if not can_update_baseline(record, document.get("version", 1)):
         return
     row = document["resources"][logical_id]
     name = "properties" if record.cdkd_capture is None else "observedProperties"
-    for edit in edits:
-        value = _get_stored_value(record, edit)
-        row[name] = replace_element(record.resource_type, row[name], edit.path, value, edit.order)
+    for update in updates:
+        value = _get_stored_value(record, update)
+        row[name] = replace_element(record.resource_type, row[name], update.path, value, update.order)
 
 
-def _get_stored_value(record: ResourceState, edit: StateEdit) -> Any:
+def _get_stored_value(record: ResourceState, update: BaselineUpdate) -> Any:
     """Return the value for `state.json`, or ABSENT if only the acceptance records it."""
-    parent = edit.path[:-1]
+    parent = update.path[:-1]
     if get_value(record.baseline, parent) is ABSENT and get_value(record.properties, parent) is not ABSENT:
         return ABSENT  # A list of only this element would lack the declared ones.
 
     # `cdkd drift` compares every property in the baseline, and reports one that it does not read as removed.
-    name = str(edit.path[0])
-    is_emptied = edit.path == (name,) and _is_empty_and_never_captured(record, name, edit.value)
-    if edit.value is ABSENT or _may_be_unread_by_cdkd(record, name) or is_emptied:
+    name = str(update.path[0])
+    is_emptied = update.path == (name,) and _is_empty_and_never_captured(record, name, update.value)
+    if update.value is ABSENT or _may_be_unread_by_cdkd(record, name) or is_emptied:
         return ABSENT
-    return to_json_value(edit.value)
+    return to_json_value(update.value)
 
 
 def _may_be_unread_by_cdkd(record: ResourceState, name: str) -> bool:
@@ -181,21 +185,21 @@ def _may_be_unread_by_cdkd(record: ResourceState, name: str) -> bool:
     return is_missing_from_capture and not uses_cloud_control
 
 
-def merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[StateEdit]:
-    """Turn edits that empty a property which cdkd never captures into edits of the property itself.
+def merge_removals(record: ResourceState, updates: list[BaselineUpdate]) -> Iterator[BaselineUpdate]:
+    """Turn updates that empty a property which cdkd never captures into updates of the property itself.
 
-    `edit_baseline` then drops the property, instead of leaving an empty list or map in the state.
+    `update_baseline` then drops the property, instead of leaving an empty list or map in the state.
     """
     accepted = record.baseline
-    for edit in edits:
-        accepted = replace_element(record.resource_type, accepted, edit.path, edit.value, edit.order)
-    for edit in edits:
-        name = str(edit.path[0])
+    for update in updates:
+        accepted = replace_element(record.resource_type, accepted, update.path, update.value, update.order)
+    for update in updates:
+        name = str(update.path[0])
         value = accepted.get(name)
         if _is_empty_and_never_captured(record, name, value):
-            yield StateEdit(path=(name,), value=value)
+            yield BaselineUpdate(path=(name,), value=value)
         else:
-            yield edit
+            yield update
 
 
 def _is_empty_and_never_captured(record: ResourceState, name: str, value: Any) -> bool:

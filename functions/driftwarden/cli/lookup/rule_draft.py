@@ -26,7 +26,7 @@ from driftwarden.reports.rule_text import append_rule, remove_ignore_rules
 from driftwarden.state.control import ControlStore, open_control_store
 
 
-class RuleEdit:
+class RuleFileDraft:
     """A pending change of one rule file. Nothing is written before `save`.
 
     Attributes:
@@ -107,7 +107,7 @@ def _normalize(rule: IgnoreRule) -> IgnoreRule:
     return replace(rule, number=0, line=0, reason="")
 
 
-def edit_local_rules(session: CommandSession, file: Path) -> RuleEdit:
+def open_local_rules(session: CommandSession, file: Path) -> RuleFileDraft:
     """Start a change of a local file, which may not exist yet. Raises ConfigurationError if it is invalid."""
     old = None
     if file.exists():
@@ -119,10 +119,10 @@ def edit_local_rules(session: CommandSession, file: Path) -> RuleEdit:
             f"✓ Wrote {file}. It applies only where you pass `--ignore-file {file}`. No deployment reads it."
         )
 
-    return RuleEdit(str(file), SourceKind.CLOUDFORMATION, old or "", write)
+    return RuleFileDraft(str(file), SourceKind.CLOUDFORMATION, old or "", write)
 
 
-def edit_stored_rules(session: CommandSession, control: ControlStore) -> RuleEdit:
+def open_stored_rules(session: CommandSession, control: ControlStore) -> RuleFileDraft:
     """Start a change of the rule file in a bucket. Raises ConfigurationError if it is invalid."""
     stored = control.fetch_rule_file()
     uri = control.ignore_rules_uri
@@ -131,7 +131,7 @@ def edit_stored_rules(session: CommandSession, control: ControlStore) -> RuleEdi
         save_rule_file(session, control, text, stored)
 
     try:
-        return RuleEdit(uri, control.kind, decode_text(get_rule_file_body(stored), uri), write)
+        return RuleFileDraft(uri, control.kind, decode_text(get_rule_file_body(stored), uri), write)
     except ConfigurationError as error:
         raise ConfigurationError(
             "First fix the file, with `driftwarden rules show`.", *error.lines
