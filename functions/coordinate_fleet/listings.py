@@ -194,7 +194,7 @@ def _read_shard(event: FleetEvent, sources: Sequence[StateSource], previous: Sta
         except Exception as error:  # The account controls what is parsed here.
             if not isinstance(error, DriftwardenError):
                 logger.exception("Listing %s failed", source)
-            return StackListing((), {WHOLE_SOURCE: redact_message(summarize_error(error))})
+            return StackListing.from_error(error, redact_message(summarize_error(error)))
         finally:
             # Lambda allows 1,024 file descriptors.
             clients.close_connections()

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
-from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.model.facts import Problem
@@ -86,7 +85,7 @@ def _describe_unscanned(missed: Sequence[StackRow], run: str, now: str) -> Probl
 
 def _describe_gap(gap: DiscoveryFailure, advice: str, run: str, now: str) -> Problem:
     message = f"{gap.source}: {gap.reason}"
-    if not mentions_denial(gap.reason):
+    if not gap.is_denied:
         advice = ""
     if gap.stacks:
         severity = SeverityLevel.HIGH

@@ -54,7 +54,7 @@ def describe_failure(context: ScanContext, error: Exception) -> Comparison:
     """Return the result of a scan that an error stopped."""
     is_listed_as_cdkd = context.stack.source is SourceKind.CDKD and not context.event.fleet
     if is_listed_as_cdkd and type(error) in (StateBucketNotFound, StateNotFound):
-        error = type(error)(f'{error} If CloudFormation deploys this stack, set `source = "cloudformation"`.')
+        error.args += ('If CloudFormation deploys this stack, set `source = "cloudformation"`.',)
     fault = find_fault(error, _STATE_SERVICES[context.stack.source])
     if isinstance(error, RoleNotAssumed):
         fault = ROLE_FAULT

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from driftwarden.core.errors import iter_causes
+
 ACCESS_DENIED_CODES: Final = frozenset(
     {
         "403",
@@ -113,9 +115,9 @@ def format_aws_error(error: BaseException) -> str:
     return f"{get_error_code(error) or 'no code'}: {get_error_message(error) or 'no message'}"
 
 
-def mentions_denial(message: str) -> bool:
-    """Return whether one of Driftwarden's error messages is about a denied request."""
-    return " was denied: " in message or any(f"({code}: " in message for code in ACCESS_DENIED_CODES)
+def is_denied(error: BaseException) -> bool:
+    """Return whether an error, or one that it was raised from, is AWS's denial of a request."""
+    return any(get_error_code(cause) in ACCESS_DENIED_CODES for cause in iter_causes(error))
 
 
 def _format_on_one_line(error: BaseException) -> str:

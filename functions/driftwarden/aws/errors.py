@@ -11,7 +11,7 @@ from botocore.exceptions import ConnectionError as NoConnectionError
 from driftwarden.aws.denials import find_caller_policy
 from driftwarden.aws.error_codes import THROTTLING_CODES, format_aws_error, get_error_code, get_error_message
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.faults import name_denial, name_unavailability
+from driftwarden.core.faults import Fault
 
 NETWORK_ERRORS: Final = (HTTPClientError, NoConnectionError, IncompleteReadError)
 """The request got no complete response."""
@@ -36,21 +36,23 @@ def is_server_error(error: BaseException | None) -> bool:
     return bool(status >= HTTPStatus.INTERNAL_SERVER_ERROR) or get_error_code(error) in THROTTLING_CODES
 
 
-def find_fault(error: BaseException | None, service: str) -> str:
-    """Name the fault behind an error or one of its causes, if other stacks can share it. Otherwise "".
+def find_fault(error: BaseException | None, service: str) -> Fault | None:
+    """Return the fault behind an error or one of its causes, if other stacks can share it.
 
     A denial that AWS does not blame on the caller's policies is not shared, because an intruder may have
     locked the scanner out of one resource.
     """
     if error is None:
-        return ""
+        return None
     if not isinstance(error, ClientError | BotoCoreError):
         return find_fault(error.__cause__, service)
     if policy := find_caller_policy(get_error_message(error)):
-        return name_denial(service, policy)
+        return Fault(f"{service} is denied by {policy}", is_denial=True)
+    if get_error_code(error) in THROTTLING_CODES:
+        return Fault(f"{service} is throttled", is_temporary=True)
     if is_aws_unavailable(error):
-        return name_unavailability(service, is_throttled=get_error_code(error) in THROTTLING_CODES)
-    return ""
+        return Fault(f"{service} is unavailable", is_temporary=True)
+    return None
 
 
 @contextmanager

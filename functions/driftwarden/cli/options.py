@@ -171,7 +171,7 @@ def _prepend_policy(error: DriftwardenError) -> None:
 
     context = click.get_current_context()
     command = context.command_path.partition(" ")[2]
-    if advice := advise_on_denial(command, str(error), reverts=bool(context.params.get("revert"))):
+    if advice := advise_on_denial(command, error, reverts=bool(context.params.get("revert"))):
         error.args = (advice, *error.args)
 
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.aws.error_codes import mentions_denial
+from driftwarden.aws.error_codes import is_denied
+from driftwarden.core.errors import StateError, iter_causes
 
 _GUIDE: Final = "See docs/explanation/security.md#give-people-access."
 _POLICIES: Final = {
@@ -15,26 +16,27 @@ _POLICIES: Final = {
     "viewer, responder, requester or approver": ("revert list", "revert show"),
 }
 _SCANNING_COMMANDS: Final = ("drift", "keep", "predeploy", "explain", "accept", "ignore")
-_STACK_READS: Final = ("Allow the caller cloudformation:", "/state.json")
-"""Parts of the errors of `state/`, which tell the read of a stack from a request to the deployment."""
 
 
-def advise_on_denial(command: str, message: str, *, reverts: bool = False) -> str:
+def advise_on_denial(command: str, error: Exception, *, reverts: bool = False) -> str:
     """Return the sentences to print before an error, or "" if no policy explains it.
 
     Args:
         command: The command without its arguments, such as `rules store`.
-        message: The error.
+        error: Why the command failed.
         reverts: Whether the command reverts with the caller's own permissions.
     """
-    if not mentions_denial(message):
+    if not is_denied(error):
         return ""
     if reverts:
         return (
             "A revert with your own permissions needs read and write access to the stack's resources, which "
             "Driftwarden's IAM policies for people do not grant."
         )
-    if command in _SCANNING_COMMANDS and any(text in message for text in _STACK_READS):
+    is_stack_denied = any(
+        isinstance(item, StateError) and item.is_stack_denied for item in iter_causes(error)
+    )
+    if command in _SCANNING_COMMANDS and is_stack_denied:
         return (
             "This needs read access to the stack, which Driftwarden's IAM policies for people do not grant."
         )

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Iterator
 from traceback import walk_tb
+
+from driftwarden.core.faults import Fault
 
 
 class DriftwardenError(Exception):
@@ -54,7 +57,14 @@ class DeploymentUnavailable(ConfigurationError):
 
 
 class StateError(DriftwardenError):
-    """Base class of errors in reading or writing a stack's declared state."""
+    """Base class of errors in reading or writing a stack's declared state.
+
+    `is_stack_denied` means that the caller may not read the stack, as opposed to, say, the rule file.
+    """
+
+    def __init__(self, *lines: str, is_stack_denied: bool = False) -> None:
+        super().__init__(*lines)
+        self.is_stack_denied = is_stack_denied
 
 
 class StateBucketError(StateError):
@@ -66,7 +76,11 @@ class StateBucketNotFound(StateBucketError):
 
 
 class StateNotFound(StateError):
-    """There is no state record for the stack."""
+    """There is no state record for the stack. For a cdkd stack, `uri` is where it was expected."""
+
+    def __init__(self, *lines: str, uri: str = "") -> None:
+        super().__init__(*lines)
+        self.uri = uri
 
 
 class NestedStateNotFound(StateError):
@@ -91,7 +105,7 @@ class ValueUnavailable(DriftwardenError):
     For `fault`, see `Gap`.
     """
 
-    def __init__(self, reason: str, *, fixable: bool = False, fault: str = "") -> None:
+    def __init__(self, reason: str, *, fixable: bool = False, fault: Fault | None = None) -> None:
         super().__init__(reason)
         self.fixable = fixable
         self.fault = fault
@@ -117,7 +131,7 @@ class ReadError(DriftwardenError):
         code: str = "",
         action: str = "",
         is_permanent: bool = False,
-        fault: str = "",
+        fault: Fault | None = None,
     ) -> None:
         super().__init__(message)
         self.operation = operation
@@ -243,6 +257,13 @@ def get_cause(error: BaseException) -> BaseException | None:
     if error.__cause__ or error.__suppress_context__:
         return error.__cause__
     return error.__context__
+
+
+def iter_causes(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield an error, and each error that it was raised `from`."""
+    while error is not None:
+        yield error
+        error = error.__cause__
 
 
 def _list_frame_locations(error: BaseException) -> list[str]:

@@ -1,26 +1,24 @@
-"""Names the faults that can hit many stacks at once, such as `sqs is unavailable`.
+"""Describes the faults that can hit many stacks at once, such as `sqs is unavailable`."""
 
-Requests that fail for the same reason have the same name. It has no text from AWS, and so no secret.
-"""
-
+from dataclasses import dataclass
 from typing import Final
 
-ROLE_FAULT: Final = "the role cannot be assumed"
-_DENIED_BY: Final = " is denied by "
+
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """Why a request failed, if other stacks can share the cause.
+
+    A report stores only the name, so the other fields are known only to the scan that found the fault.
+
+    Attributes:
+        name: The same for requests that fail for the same reason. It has no text from AWS, and so no secret.
+        is_denial: A policy of the caller denies the request.
+        is_temporary: The request was throttled, or got a server error or no response.
+    """
+
+    name: str
+    is_denial: bool = False
+    is_temporary: bool = False
 
 
-def name_unavailability(service: str, *, is_throttled: bool) -> str:
-    """Name throttling, or else a server error or network error."""
-    if is_throttled:
-        return f"{service} is throttled"
-    return f"{service} is unavailable"
-
-
-def name_denial(service: str, policy: str) -> str:
-    """Name a denial. `policy` has its article, as in `a permissions boundary`."""
-    return f"{service}{_DENIED_BY}{policy}"
-
-
-def is_denial(fault: str) -> bool:
-    """Return whether a name is from `name_denial`."""
-    return _DENIED_BY in fault
+ROLE_FAULT: Final = Fault("the role cannot be assumed")

@@ -9,6 +9,7 @@ from typing import Final, Literal, NewType, TypeAlias
 
 from driftwarden.core.changed_fields import ChangedField
 from driftwarden.core.evidence import Evidence
+from driftwarden.core.faults import Fault
 from driftwarden.core.finding_status import FindingStatus
 from driftwarden.core.model import NotComparedCause, Outcome, Path, StackRef, StateOrigin
 from driftwarden.core.property_paths import is_within, overlaps
@@ -187,7 +188,7 @@ class Gap:
         reason: What is missing. For a fixable gap, also the step that clears it.
         fixable: Whether the user can clear it, for example with a permission. It then alerts and gives exit
             code 2 until it is acknowledged. Other gaps are only reported.
-        fault: Its cause if other stacks can share that, such as `sqs is unavailable`. Otherwise "".
+        fault: Its cause if other stacks can share that, such as `sqs is unavailable`.
         write_only: Whether AWS never returns the value, as with a password.
         acknowledged_by: The ignore rule that covers a fixable gap, `WITHHELD_BY`, or "".
         potential_severity: How severe an edit at this path could be. Lists of gaps are sorted by it.
@@ -197,7 +198,7 @@ class Gap:
     cause: GapCause = GapCause.UNRETURNED
     reason: str = ""
     fixable: bool = False
-    fault: str = field(default="", compare=False)
+    fault: Fault | None = field(default=None, compare=False)
     write_only: bool = field(default=False, compare=False)
     acknowledged_by: str = ""
     potential_severity: SeverityLevel = field(default=SeverityLevel.MEDIUM, compare=False)
@@ -238,7 +239,7 @@ class ResourceResult:
     construct_path: str = field(default="", compare=False)
     cause: NotComparedCause | None = None
     reason: str = ""
-    fault: str = field(default="", compare=False)
+    fault: Fault | None = field(default=None, compare=False)
     references_unresolved: bool = False
     gaps: tuple[Gap, ...] = ()
     potential_severity: SeverityLevel | None = field(default=None, compare=False)

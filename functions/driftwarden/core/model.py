@@ -9,6 +9,7 @@ from enum import Enum, StrEnum
 from typing import Any, Final, TypeAlias
 
 from driftwarden.core.answer import NO, YES, Answer
+from driftwarden.core.faults import Fault
 from driftwarden.core.severity import Severity as Severity  # noqa: PLC0414 - part of the model
 from driftwarden.core.severity import SeverityLevel as SeverityLevel  # noqa: PLC0414
 from driftwarden.core.stacks import SourceKind as SourceKind  # noqa: PLC0414
@@ -98,7 +99,7 @@ class UnknownValue:
     path: Path
     reason: str
     fixable: bool = False
-    fault: str = ""
+    fault: Fault | None = None
     may_be_list: bool = False
 
     @property
@@ -400,7 +401,7 @@ class ReadFailure:
     operation: str = ""
     code: str = ""
     action: str = ""
-    fault: str = ""
+    fault: Fault | None = None
     empty_response: bool = False
 
 

@@ -9,13 +9,11 @@ A stack's revision identifies its deployed state. Storing `_NEEDS_FULL_SCAN` in 
 
 from __future__ import annotations
 
-import re
 import zlib
 from datetime import timedelta
 from typing import Final
 
-from driftwarden.aws.error_codes import THROTTLING_CODES
-from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.exit_codes import list_open_gaps
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.findings.authors.waiting import awaits_author
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
@@ -30,9 +28,6 @@ SLOTS_PER_REGION: Final = 4
 MAX_QUIET_SCANS: Final = 3
 """After this many event scans without news, a stack's events wait for its next scheduled scan."""
 _NEEDS_FULL_SCAN: Final = ""
-_TEMPORARY_FAILURE: Final = re.compile(
-    f"got no response|failed with (Internal|ServiceUnavailable|{'|'.join(sorted(THROTTLING_CODES))})"
-)
 
 
 def is_scan_due(history: FindingHistory, revision: str, now: str) -> bool:
@@ -98,11 +93,11 @@ def _may_have_missed_edit(before: FindingHistory, document: ScanReport) -> bool:
     A partial scan is started by a write, so each failed read counts. A full scan counts only if it was itself
     a retry, and the failure is temporary.
     """
-    reasons = [resource.reason for resource in document.resources if is_incomplete(resource)]
+    gaps = [gap for resource in document.resources for gap in list_open_gaps(resource)]
     if document.is_partial:
-        return bool(reasons)
+        return bool(gaps)
     is_retry = bool(before.scanned_at) and before.revision == _NEEDS_FULL_SCAN
-    return is_retry and any(map(_TEMPORARY_FAILURE.search, reasons))
+    return is_retry and any(gap.fault and gap.fault.is_temporary for gap in gaps)
 
 
 def _needs_scan(history: FindingHistory, finding: TrackedFinding) -> bool:

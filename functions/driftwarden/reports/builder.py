@@ -6,8 +6,10 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
-from driftwarden.core.errors import summarize_error
+from driftwarden.aws.error_codes import is_denied
+from driftwarden.core.errors import StateNotFound, summarize_error
 from driftwarden.core.exit_codes import DRIFTED, compute_exit_code, get_not_compared_cause, is_checked
+from driftwarden.core.faults import Fault
 from driftwarden.core.findings import Finding, GapCause, ResourceResult, StackReport
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -59,7 +61,7 @@ def build_failure_report(
     scan: ScanMetadata,
     finished: datetime,
     redactor: Redactor,
-    fault: str = "",
+    fault: Fault | None = None,
 ) -> ScanReport:
     """Build the stored report for a failed scan: the redacted error, exit status 1 and no results.
 
@@ -69,14 +71,18 @@ def build_failure_report(
         scan: The scan's id, account and start time.
         finished: When the scan ended.
         redactor: Removes known secrets from the error message.
-        fault: See `ScanFailure`.
+        fault: The cause, if other stacks can share it.
     """
-    failure = {
+    failure: dict[str, object] = {
         "class": type(error).__name__,
         "message": to_json_value(redactor.redact_text(summarize_error(error))),
     }
     if fault:
-        failure["fault"] = fault
+        failure["fault"] = fault.name
+    if is_denied(error):
+        failure["isDenied"] = True
+    if isinstance(error, StateNotFound) and error.uri:
+        failure["stateUri"] = error.uri
     return ScanReport.model_validate(
         {
             **_build_header(scan, ref, finished),

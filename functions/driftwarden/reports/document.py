@@ -68,11 +68,16 @@ class ScanSummary(LenientModel):
 
 
 class ScanFailure(LenientModel):
-    """The exception that stopped a scan, with a redacted message. `fault` is like that of a gap."""
+    """The exception that stopped a scan, with a redacted message. `fault` is like that of a gap.
+
+    `isDenied` is set if AWS denied a request. `stateUri` is the state file that a cdkd stack lacks.
+    """
 
     error_class: str = Field(alias="class")
     message: str
     fault: str = ""
+    is_denied: bool = False
+    state_uri: str = ""
 
 
 class Notice(LenientModel):

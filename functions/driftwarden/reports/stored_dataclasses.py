@@ -17,6 +17,7 @@ from pydantic.alias_generators import to_camel
 from pydantic_core import core_schema
 
 from driftwarden.core.changed_fields import ChangedField
+from driftwarden.core.faults import Fault
 from driftwarden.core.finding_status import ChangeActor, FindingStatus, MissingAuthor
 from driftwarden.core.findings import DriftPolicy, Finding, Gap, ResourceResult, Suppression
 from driftwarden.core.formatting.paths import format_path, parse_path
@@ -101,9 +102,17 @@ def _dump_path(path: Path | str) -> str:
 def _dump_value(value: Any) -> Any:
     if isinstance(value, tuple):
         return list(map(_dump_value, value))
+    if isinstance(value, Fault):
+        return value.name
     if isinstance(value, str) or not is_dataclass(value):
         return to_json_value(value)
     return dump_dataclass(value)
+
+
+def _load_fault(name: str) -> Fault | None:
+    if not name:
+        return None
+    return Fault(name)
 
 
 @cache
@@ -120,15 +129,15 @@ def _list_fields(cls: Any) -> list[_StoredField]:
 
 
 _StoredPath = Annotated[str, AfterValidator(parse_path)]
+_StoredFault = Annotated[str, AfterValidator(_load_fault)]
+_StoredGap = Annotated[Gap, StoredDataclass(path=_StoredPath, fault=_StoredFault)]
 StoredActor = Annotated[ChangeActor, StoredDataclass()]
 StoredMissingAuthor = Annotated[MissingAuthor, StoredDataclass()]
 StoredStatus = Annotated[FindingStatus, StoredDataclass(who=StoredActor, missing_author=StoredMissingAuthor)]
 StoredSuppression = Annotated[Suppression, StoredDataclass()]
 StoredOrigin = Annotated[StateOrigin, StoredDataclass()]
 StoredPolicy = Annotated[DriftPolicy, StoredDataclass()]
-StoredResource = Annotated[
-    ResourceResult, StoredDataclass(gaps=tuple[Annotated[Gap, StoredDataclass(path=_StoredPath)], ...])
-]
+StoredResource = Annotated[ResourceResult, StoredDataclass(fault=_StoredFault, gaps=tuple[_StoredGap, ...])]
 StoredFinding = Annotated[
     Finding,
     StoredDataclass(

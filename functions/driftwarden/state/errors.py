@@ -122,7 +122,8 @@ def _translate_access_denied(error: ClientError, call: StateBucketCall) -> State
             f"Either the bucket is not owned by account {call.owner} and cannot be used, "
             f"or a permission is missing. {action}, or check the bucket's name."
         )
-    return StateBucketError(f"{call} was denied: {_get_message(error)}. {advice}")
+    message = f"{call} was denied: {_get_message(error)}. {advice}"
+    return StateBucketError(message, is_stack_denied=call.key.endswith("/state.json"))
 
 
 def _translate_botocore_error(error: BotoCoreError, call: StateBucketCall) -> StateError:

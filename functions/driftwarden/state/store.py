@@ -296,11 +296,13 @@ class StateStore(StackSource):
         return stored, document
 
     def _build_not_found_error(self, ref: StackRef) -> StateNotFound:
-        uri = format_s3_uri(self.bucket.name, self._keys.build_state_key(ref))
+        key = self._keys.build_state_key(ref)
+        uri = format_s3_uri(self.bucket.name, key)
         return StateNotFound(
             f"There is no state for stack {format_stack_name(ref)} ({uri}). "
             "Check the name, the region, the bucket and the prefix. If the state was deleted by mistake, "
-            "restore its previous S3 version."
+            "restore its previous S3 version.",
+            uri=f"s3://{self.bucket.name}/{key}",
         )
 
 

@@ -5,6 +5,7 @@ from botocore.exceptions import ClientError, EndpointConnectionError
 
 from driftwarden.aws.errors import find_fault
 from driftwarden.core.errors import StateError
+from driftwarden.core.faults import Fault
 
 
 @pytest.mark.parametrize(
@@ -23,18 +24,24 @@ from driftwarden.core.errors import StateError
 )
 def test_denial_is_shared_only_if_aws_blames_a_policy_of_the_caller(message: str, fault: str) -> None:
     error = ClientError({"Error": {"Code": "AccessDenied", "Message": message}}, "Read")
-    assert find_fault(error, "sqs") == fault
+    if fault:
+        assert find_fault(error, "sqs") == Fault(fault, is_denial=True)
+    else:
+        assert find_fault(error, "sqs") is None
 
 
 @pytest.mark.parametrize(
     ("cause", "fault"),
     [
-        (ClientError({"Error": {"Code": "Throttling"}}, "Read"), "sqs is throttled"),
-        (EndpointConnectionError(endpoint_url="sqs"), "sqs is unavailable"),
-        (KeyError(), ""),
+        (
+            ClientError({"Error": {"Code": "Throttling"}}, "Read"),
+            Fault("sqs is throttled", is_temporary=True),
+        ),
+        (EndpointConnectionError(endpoint_url="sqs"), Fault("sqs is unavailable", is_temporary=True)),
+        (KeyError(), None),
     ],
 )
-def test_wrapped_error_has_the_fault_of_its_cause(cause: Exception, fault: str) -> None:
+def test_wrapped_error_has_the_fault_of_its_cause(cause: Exception, fault: Fault | None) -> None:
     error = StateError("It failed.")
     error.__cause__ = cause
     assert find_fault(error, "sqs") == fault

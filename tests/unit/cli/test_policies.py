@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import pytest
+from botocore.exceptions import ClientError
 
 from driftwarden.cli.policies import advise_on_denial
+from driftwarden.core.errors import StateError
 
-WRITE = "Writing s3://control/ignore.toml was denied: Access Denied. Allow the caller s3:PutObject."
-STACK = "It failed (AccessDenied: no). Allow the caller cloudformation:DescribeStacks."
+WRITE = StateError("The rule file cannot be written.")
+STACK = StateError("The stack cannot be read.", is_stack_denied=True)
+WRITE.__cause__ = STACK.__cause__ = ClientError({"Error": {"Code": "AccessDenied"}}, "Request")
 
 
 @pytest.mark.parametrize(
@@ -19,9 +22,9 @@ STACK = "It failed (AccessDenied: no). Allow the caller cloudformation:DescribeS
         ("accept", STACK, "read access to the stack"),
     ],
 )
-def test_denial_names_the_policy(command: str, error: str, advice: str) -> None:
+def test_denial_names_the_policy(command: str, error: StateError, advice: str) -> None:
     assert advice in advise_on_denial(command, error)
 
 
 def test_other_error_names_none() -> None:
-    assert advise_on_denial("accept", "The bucket does not exist.") == ""
+    assert advise_on_denial("accept", StateError('No stack is named "x was denied: y".')) == ""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from coordinate_fleet.problems import track_discovery
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.comparison import InventoryChanges
-from driftwarden.fleet.discovery.inventory import NEW_ACCOUNT_SUFFIX, DiscoveryFailure, StackInventory
+from driftwarden.fleet.discovery.inventory import DiscoveryFailure, StackInventory
 from tests.support.notifications.builders import NOW
 from tests.support.tables import table
 
@@ -13,15 +13,15 @@ ACCOUNT = "account 111122223333"
 
 
 @table(
-    "source, stacks, expected",
+    "is_new, stacks, expected",
     {
-        "with stacks": (ACCOUNT, 3, [("high", "watched stacks can no longer be listed")]),
-        "without stacks": (ACCOUNT, 0, [("medium", "a location cannot be read")]),
-        "new account": (ACCOUNT + NEW_ACCOUNT_SUFFIX, 0, []),
+        "with stacks": (False, 3, [("high", "watched stacks can no longer be listed")]),
+        "without stacks": (False, 0, [("medium", "a location cannot be read")]),
+        "new account": (True, 0, []),
     },
 )
-def test_severity_depends_on_the_lost_stacks(source: str, stacks: int, expected: list[object]) -> None:
-    gap = DiscoveryFailure(source=source, reason="AccessDenied.", stacks=stacks)
+def test_severity_depends_on_the_lost_stacks(is_new: bool, stacks: int, expected: list[object]) -> None:
+    gap = DiscoveryFailure(source=ACCOUNT, reason="AccessDenied.", stacks=stacks, is_new_account=is_new)
     inventory = StackInventory(fleet="all", gaps=[gap])
     changes = InventoryChanges(inventory=inventory, discovered=(), new=(), unselected=())
 

@@ -6,6 +6,7 @@ import json
 from dataclasses import replace
 from typing import Any
 
+from driftwarden.core.faults import Fault
 from driftwarden.core.findings import UNKNOWN_AUTHOR, Suppression, SuppressionKind
 from driftwarden.core.model import NotComparedCause, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
@@ -146,19 +147,21 @@ def test_time_of_destruction_stays() -> None:
     assert record_scan(make_history(destroyed_at=EARLIER), make_scan(destroyed=True)).destroyed_at == EARLIER
 
 
-def lose_state(message: str, **fields: Any) -> ScanReport:
+def lose_state(uri: str = "", **fields: Any) -> ScanReport:
     return make_scan(
-        error=ScanFailure.model_validate({"class": "StateNotFound", "message": message}), **fields
+        error=ScanFailure.model_validate({"class": "StateNotFound", "message": "No.", "stateUri": uri}),
+        **fields,
     )
 
 
 @table(
     "scan, state_uri, is_destroyed",
     {
-        "same place": (lose_state("s3://state is missing"), "s3://state", True),
-        "other place": (lose_state("s3://other is missing"), "s3://state", False),
-        "CloudFormation": (lose_state("missing", source=SourceKind.CLOUDFORMATION), "arn", True),
-        "never read": (lose_state("missing"), "", False),
+        "same place": (lose_state("s3://state"), "s3://state", True),
+        "other place": (lose_state("s3://other"), "s3://state", False),
+        "place with a longer name": (lose_state("s3://state2"), "s3://state", False),
+        "CloudFormation": (lose_state(source=SourceKind.CLOUDFORMATION), "arn", True),
+        "never read": (lose_state(), "", False),
         "other error": (make_scan(source=SourceKind.CLOUDFORMATION, **FAILED), "arn", False),
     },
 )
@@ -166,7 +169,7 @@ def test_destroyed_stack(scan: ScanReport, state_uri: str, is_destroyed: bool) -
     assert detect_destroyed(scan, make_history(state_uri=state_uri)).destroyed is is_destroyed
 
 
-THROTTLED = make_scan(make_unread_queue(reason="GetQueueAttributes failed with Throttling"))
+THROTTLED = make_scan(make_unread_queue(fault=Fault("sqs is throttled", is_temporary=True)))
 SCANNED = {"scanned_at": EARLIER, "revision": "1"}
 
 

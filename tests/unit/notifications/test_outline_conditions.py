@@ -216,8 +216,8 @@ def test_exit_status_counts_what_the_scan_did_not_check(
     assert (alert.kind == "resolved") is (update is ENDED and not status)
 
 
-def fail(error_class: str, message: str) -> dict[str, Any]:
-    return {"error": ScanFailure.model_validate({"class": error_class, "message": message})}
+def fail(error_class: str, message: str, **fields: Any) -> dict[str, Any]:
+    return {"error": ScanFailure.model_validate({"class": error_class, "message": message, **fields})}
 
 
 @pytest.mark.parametrize(
@@ -225,13 +225,13 @@ def fail(error_class: str, message: str) -> dict[str, Any]:
     [
         (fail("Error", "Broken."), HIGH, "failed", "the scan failed"),
         (
-            fail("Error", "GetObject was denied: no policy"),
+            fail("Error", "No policy.", isDenied=True),
             HIGH,
             "failed",
             "the scan failed (access was denied)",
         ),
         (
-            fail("TimeoutError", "GetObject was denied: no policy"),
+            fail("TimeoutError", "No policy.", isDenied=True),
             HIGH,
             "failed",
             "the scan failed (it timed out)",

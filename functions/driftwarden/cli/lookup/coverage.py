@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from driftwarden.aws.error_codes import is_denied
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.formatting.names import format_count
@@ -30,13 +31,21 @@ class SearchCoverage:
         self._session = session
         self.skip_reasons = skip_reasons
         self.searched_places: dict[SourceKind, str] = {}
-        self.failures: dict[tuple[SourceKind, str], str] = {}
+        self.failures: dict[tuple[SourceKind, str], StateError] = {}
         self.other_regions: list[str] = []
 
     @property
     def is_limited_to_cdkd(self) -> bool:
         """Whether the options exclude CloudFormation."""
         return SourceKind.CLOUDFORMATION in self.skip_reasons
+
+    def describe_failures(self) -> str:
+        """Return the messages of all failures as one text."""
+        return " ".join(map(str, self.failures.values()))
+
+    def find_denial(self) -> StateError | None:
+        """Return a failure that is a denial. An error raised from it names the policy that is needed."""
+        return next(filter(is_denied, self.failures.values()), None)
 
     def downgrade_failures(self, kind: SourceKind) -> None:
         """Only warn about an unreadable source, because the named stacks were found without it."""
@@ -58,12 +67,12 @@ class SearchCoverage:
         """
         advice = "Select one with --source cdkd or --source cloudformation."
         if self.failures:
-            message = " ".join(self.failures.values())
+            message = self.describe_failures()
             if not self.skip_reasons:
                 message += (
                     f" {purpose} needs both CloudFormation's and cdkd's stacks to be readable. {advice}"
                 )
-            raise StateError(message)
+            raise StateError(message) from self.find_denial()
         if len({ref.source for ref in refs}) > 1:
             raise UsageError(
                 f"{purpose} applies to either CloudFormation or cdkd, but both have selected stacks. {advice}"

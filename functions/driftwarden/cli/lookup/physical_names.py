@@ -107,7 +107,7 @@ def _search_stacks(
         try:
             records = search.sources.stores[ref.source].list_resources(ref)
         except StateError as error:
-            search.coverage.failures[ref.source, ref.region] = str(error)
+            search.coverage.failures[ref.source, ref.region] = error
             return []
         stack = StackId.from_ref(ref, session.clients.account_id)
         return [

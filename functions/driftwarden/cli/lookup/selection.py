@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import NamedTuple
 
-from driftwarden.aws.error_codes import mentions_denial
+from driftwarden.aws.error_codes import is_denied
 from driftwarden.cli.lookup.findings import (
     StoredFinding,
     find_finding,
@@ -287,8 +287,8 @@ def _load_state(source: CommandSession, target: Target) -> StackState:
         message = f"No deployed scan reports {target.id} as open."
         if similar := find_similar(target.id, stored.history.findings_by_id.keys() - {target.id}):
             message += f" Did you mean: {similar[0]}?"
-        if mentions_denial(str(error)):  # The responder policy reads no stack.
-            raise UsageError(f"{message} Your credentials cannot scan the stack for it.") from error
+        if is_denied(error):  # The responder policy reads no stack.
+            raise UsageError(f"{message} Your credentials cannot scan the stack for it.") from None
         raise UsageError(f"{message} {error}") from error
 
 

@@ -16,6 +16,7 @@ from driftwarden.core.errors import StateBucketNotFound, StateError, StateNotFou
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.stack_query import ALL_REGIONS, is_pattern
 from driftwarden.scan.sources import open_source
+from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.source import StackSource
 
 SourceQuery: TypeAlias = Callable[[StackSource, str | None], Sequence[StackRef]]
@@ -67,13 +68,14 @@ class SourceSearch:
         refs: dict[StackRef, None] = {}
         for (kind, region), result in zip(places, results, strict=True):
             if isinstance(result, StateError):
-                self.coverage.failures[kind, region or _WHOLE_SOURCE] = str(result)
+                self.coverage.failures[kind, region or _WHOLE_SOURCE] = result
             else:
                 refs |= dict.fromkeys(result)
-        if warnings := self.stores[SourceKind.CLOUDFORMATION].warnings:
-            self.coverage.failures[SourceKind.CLOUDFORMATION, _WHOLE_SOURCE] = " ".join(
-                dict.fromkeys(warnings)
-            )
+        source = self.stores[SourceKind.CLOUDFORMATION]
+        if isinstance(source, CloudFormationSource) and source.warnings:
+            failure = StateError(" ".join(dict.fromkeys(source.warnings)))
+            failure.__cause__ = source.denial
+            self.coverage.failures[SourceKind.CLOUDFORMATION, _WHOLE_SOURCE] = failure
         return list(refs)
 
     def search_recorded_regions(self, name: str, query: SourceQuery) -> list[StackRef]:
@@ -105,7 +107,7 @@ class SourceSearch:
 
     def build_not_found_error(self, problem: str) -> StateNotFound:
         """Return an error that also says where the search did and did not look."""
-        messages = [*self.coverage.failures.values(), problem]
+        messages = [*map(str, self.coverage.failures.values()), problem]
         places = [f"{SOURCE_NAMES[kind]} ({place})" for kind, place in self.coverage.searched_places.items()]
         if places:
             messages.append(f"Searched {' and '.join(places)}.")
@@ -121,7 +123,9 @@ class SourceSearch:
         for kind, name in SOURCE_NAMES.items():
             if why := self.coverage.explain_skip(kind):
                 messages.append(f"{name} was not searched: {why}.")
-        return StateNotFound(" ".join(messages))
+        error = StateNotFound(" ".join(messages))
+        error.__cause__ = self.coverage.find_denial()
+        return error
 
     @property
     def _uses_default_region(self) -> bool:
@@ -142,13 +146,13 @@ class SourceSearch:
             return self._prepare_cdkd()
         except StateBucketNotFound as error:
             if self._session.options.state_bucket:
-                self.coverage.failures[kind, _WHOLE_SOURCE] = str(error)
+                self.coverage.failures[kind, _WHOLE_SOURCE] = error
             elif self._session.options.source:
                 raise
             else:
                 self.coverage.skip_reasons[kind] = "the account has no state bucket"
         except StateError as error:
-            self.coverage.failures[kind, _WHOLE_SOURCE] = str(error)
+            self.coverage.failures[kind, _WHOLE_SOURCE] = error
         return ()
 
     def _prepare_cloudformation(self) -> list[str]:

@@ -190,9 +190,10 @@ class StackSearch:
 
     def _build_unknown_error(self, query: StackQuery) -> DriftwardenError:
         known = _to_stack_ids(self.sources.list_suggestions())
-        failures = self.coverage.failures.values()
-        if failures and any(map(query.matches, known)):  # The stack can be listed, but not read.
-            return StateError(" ".join(failures))
+        if self.coverage.failures and any(map(query.matches, known)):  # It can be listed, but not read.
+            error = StateError(self.coverage.describe_failures())
+            error.__cause__ = self.coverage.find_denial()
+            return error
         problem = query.describe_unknown(known)
         if is_id_part(query.name):
             return UsageError(problem)

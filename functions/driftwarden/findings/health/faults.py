@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Final, TypeAlias
 
 from driftwarden.core.exit_codes import list_open_gaps
+from driftwarden.core.faults import Fault
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.names import truncate_list
 from driftwarden.findings.model.facts import StackFault
@@ -21,19 +22,20 @@ _Gaps: TypeAlias = dict[str, ResourceResult]
 def track_faults(history: FindingHistory, document: ScanReport) -> FindingHistory:
     """Return the history with the faults of a scan. Call it after `track_lost_watch`."""
     faults = {name: fault for name, fault in history.faults.items() if _may_remain(fault, document)}
-    for name, gaps in _group_gaps(document).items():
-        fault = _continue_fault(history.faults.get(name), gaps, document)
-        faults[name] = fault.model_copy(update={"failed_scans": history.failed_scans})
+    for found, gaps in _group_gaps(document).items():
+        fault = _continue_fault(history.faults.get(found.name), gaps, document)
+        update = {"failed_scans": history.failed_scans, "is_denial": fault.is_denial or found.is_denial}
+        faults[found.name] = fault.model_copy(update=update)
     if faults == history.faults:
         return history
     return history.model_copy(update={"faults": faults})
 
 
-def _group_gaps(document: ScanReport) -> dict[str, _Gaps]:
-    """Return the gaps of each fault of a scan, by the fault's name."""
+def _group_gaps(document: ScanReport) -> dict[Fault, _Gaps]:
+    """Return the gaps of each fault of a scan."""
     if document.error and document.error.fault:
-        return {document.error.fault: {}}
-    faults: dict[str, _Gaps] = defaultdict(dict)
+        return {Fault(document.error.fault): {}}
+    faults: dict[Fault, _Gaps] = defaultdict(dict)
     for resource in document.resources:
         for gap in list_open_gaps(resource):
             if gap.fault:

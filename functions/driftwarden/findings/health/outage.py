@@ -13,7 +13,6 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Final, Self, TypeVar
 
-from driftwarden.core.faults import is_denial
 from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.formatting.timestamps import has_elapsed, shift_timestamp
 from driftwarden.core.model import SeverityLevel, StackId
@@ -169,7 +168,7 @@ class OutageTracker:
         if before.until and before.revision == fault.revision:
             return False
         # Server errors hit other requests in each scan. A denial spreads only if something has changed.
-        if is_denial(name) and fault.spread_after >= outage.announced_at:
+        if fault.is_denial and fault.spread_after >= outage.announced_at:
             return True
         return has_elapsed(outage.announced_at, self._now, 2 * health.interval)
 

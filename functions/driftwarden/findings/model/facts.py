@@ -25,6 +25,7 @@ class StackFault(LenientModel):
 
     Attributes:
         gaps: A hash of each gap that it causes. Empty if it stops the whole scan.
+        is_denial: A policy of the caller causes those gaps.
         scanned_at: When the last full scan with the fault ended, or "".
         failed_scans: That of the `FindingHistory` after the last scan with the fault.
         revision: Increases when it causes a new gap.
@@ -34,6 +35,7 @@ class StackFault(LenientModel):
     """
 
     gaps: list[str] = Field(default=[])
+    is_denial: bool = False
     scanned_at: Timestamp | Literal[""] = ""
     failed_scans: int = 0
     revision: int = 0

@@ -36,7 +36,7 @@ def detect_destroyed(document: ScanReport, history: FindingHistory) -> ScanRepor
     """
     if not (document.error and document.is_state_missing and history.state_uri):
         return document
-    is_same_place = document.source is not SourceKind.CDKD or history.state_uri in document.error.message
+    is_same_place = document.source is not SourceKind.CDKD or history.state_uri == document.error.state_uri
     if not is_same_place:
         return document
     return document.model_copy(update={"destroyed": True})

@@ -32,7 +32,7 @@ def describe_gaps(resources: Iterable[ResourceResult]) -> ValueDetails:
     }
     return ValueDetails(
         gaps=tuple(sorted(faults)),
-        faults=tuple(sorted(set(faults.values()) - {""})),
+        faults=tuple(sorted({fault.name for fault in faults.values() if fault})),
         shared_gaps=tuple(sorted(gap for gap, fault in faults.items() if fault)),
     )
 

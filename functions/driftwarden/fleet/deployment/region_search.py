@@ -102,7 +102,7 @@ def find_main_stack(clients: Clients, name: str, *, trusts_absence: bool) -> tup
         raise DeploymentUnavailable(
             f"The deployment {name} in {cached} could not be described ({format_aws_error(error)}). "
             f"Allow cloudformation:DescribeStacks on it or, if it has moved, delete {cache.path}."
-        )
+        ) from error
 
     is_absent = trusts_absence and cached == _NO_REGION and not found.stacks
     if not is_absent and cached not in found.complete_regions:
@@ -151,11 +151,13 @@ def _select_only_region(name: str, found: _SearchResult, cache: RegionCache) -> 
 def _build_not_found_error(clients: Clients, name: str, found: _SearchResult) -> ConfigurationError:
     errors = found.errors
     if region := found.find_inconclusive_region(clients.region):
-        return ConfigurationError(
+        error = ConfigurationError(
             f"Could not describe the stack {name} in {region} "
             f"({format_aws_error(errors[region])}). "
             "Try again, or allow the caller cloudformation:DescribeStacks."
         )
+        error.__cause__ = errors[region]
+        return error
 
     message = f"There is no deployment {name} in account {clients.account_id}"
     if errors:

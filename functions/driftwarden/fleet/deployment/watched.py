@@ -137,7 +137,7 @@ def _find_mismatch(inventory: StackInventory, query: StackQuery) -> str:
         parts = ((lineage, rule.stack), (query.regions, rule.region), ([query.account], rule.account))
         if all(matches(values, [pattern]) for values, pattern in parts):
             return f"excludes {rule.scope}: {rule.reason.rstrip('.')}"
-    is_unreadable = any(query.account in gap.source for gap in inventory.gaps)
+    is_unreadable = any(query.account == gap.account for gap in inventory.gaps)
     if query.account and query.account not in inventory.listed_accounts and not is_unreadable:
         return f"does not cover account {query.account}"
     return ""
@@ -153,6 +153,6 @@ def _explain_missing(inventory: StackInventory, query: StackQuery) -> Iterator[s
         f"Fleet {inventory.fleet} did not find it at {inventory.listed_at}. "
         f"It searches {places} of {format_count(len(inventory.listed_accounts), 'account')}."
     )
-    if gaps := [gap for gap in inventory.gaps if query.account in gap.source]:
+    if gaps := [gap for gap in inventory.gaps if query.account in ("", gap.account)]:
         locations = format_count(len(gaps), "location")
         yield f"{locations} could not be read, such as {gaps[0].source}: {gaps[0].reason}"

@@ -18,8 +18,6 @@ from driftwarden.core.arns import get_arn_account
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.fleet.discovery.inventory import (
-    NEW_ACCOUNT_SUFFIX,
-    REGION_SEPARATOR,
     DiscoveryFailure,
     FleetMember,
     MemberAccounts,
@@ -151,7 +149,11 @@ def _collect_members(
     failures = []
     for source, listing in listings.items():
         if listing.invalid:
-            failures.append(DiscoveryFailure(source=f"{source}, invalid names", reason=listing.invalid))
+            failures.append(
+                DiscoveryFailure(
+                    source=f"{source}, invalid names", reason=listing.invalid, account=source.account
+                )
+            )
         for ref in filter(source.includes, listing.refs):
             member = builder.build(source, ref, listing)
             if not ref.region:
@@ -215,8 +217,8 @@ def _list_unreadable_places(
             key = (source.role_arn, region, reason)
             if key in failures:
                 stacks += failures[key].stacks
-            name = _describe_place(source, region, accounts)
-            failures[key] = DiscoveryFailure(source=name, reason=reason, stacks=stacks)
+            failure = _build_listing_failure(source, listing, region, accounts)
+            failures[key] = failure.model_copy(update={"stacks": stacks})
     return [*failures.values(), *_retain_regional_failures(listings, previous)]
 
 
@@ -226,22 +228,36 @@ def _retain_regional_failures(
     """Keep the denied regions of an unreadable source, so that they do not alert again when it recovers."""
     unreadable = {str(source) for source, listing in listings.items() if listing.has_failed}
     for failure in previous.gaps:
-        source, has_region, _ = failure.source.partition(REGION_SEPARATOR)
-        if has_region and source in unreadable:
+        if failure.region_of in unreadable:
             yield failure
 
 
-def _describe_place(source: StateSource, region: str, accounts: MemberAccounts) -> str:
+def _build_listing_failure(
+    source: StateSource, listing: StackListing, region: str, accounts: MemberAccounts
+) -> DiscoveryFailure:
+    """Return the failure for the problem that a listing has under a region or `WHOLE_SOURCE`."""
+    failure = DiscoveryFailure(
+        source=str(source),
+        reason=listing.problems[region],
+        account=source.account,
+        is_denied=region in listing.denied,
+    )
     if region != WHOLE_SOURCE:
-        return _describe_region(source, region)
+        update = {
+            "source": _describe_region(source, region),
+            "region": region,
+            "region_of": str(source),
+            "is_blocked": region in listing.blocked_regions,
+        }
+        return failure.model_copy(update=update)
     if source.role_arn in accounts.added_at:
-        return f"{source}{NEW_ACCOUNT_SUFFIX}"
-    return str(source)
+        return failure.model_copy(update={"source": f"{source} (new account)", "is_new_account": True})
+    return failure
 
 
 def _describe_region(source: StateSource, region: str) -> str:
     """Return the `DiscoveryFailure.source` of one region."""
-    return f"{source}{REGION_SEPARATOR}{region}"
+    return f"{source}, region {region}"
 
 
 def _build_missing_region_failure(source: StateSource, ref: StackRef) -> DiscoveryFailure:
@@ -249,6 +265,7 @@ def _build_missing_region_failure(source: StateSource, ref: StackRef) -> Discove
     return DiscoveryFailure(
         source=f"{source}, stack {ref.name}",
         reason="Its state file has no region. Deploy a change to migrate it.",
+        account=source.account,
     )
 
 
@@ -260,4 +277,5 @@ def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> Discove
     return DiscoveryFailure(
         source=f"stack {second.stack} in {second.region} of account {second.account}",
         reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; delete the other.",
+        account=second.account,
     )

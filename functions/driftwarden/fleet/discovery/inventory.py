@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from itertools import zip_longest
-from typing import Any, Final, Literal, TypeVar
+from typing import Any, Literal, TypeVar
 
 from pydantic import Field
 
@@ -17,12 +17,9 @@ from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import VersionedModel
-from driftwarden.fleet.discovery.listing import DENIED_REGION
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.unmanaged.watchlist import UnmanagedResource
 
-NEW_ACCOUNT_SUFFIX: Final = " (new account)"
-REGION_SEPARATOR: Final = ", region "
 """Parts of `DiscoveryFailure.source`, as in `fleet shops, role <arn>, CloudFormation, region eu-west-1`."""
 
 T = TypeVar("T")
@@ -64,24 +61,34 @@ class DiscoveryFailure(LenientModel):
 
     Attributes:
         stacks: Number of watched stacks that are not scanned because of it.
+        account: The account that it is in, if that is known.
+        region: Set if it is one region of a source. `region_of` then names that source.
+        is_denied: AWS denied a request.
+        is_blocked: A service control policy denies the region.
+        is_new_account: The whole account is unreadable, and has only just joined the fleet.
     """
 
     source: str
     reason: str
     stacks: int = 0
+    account: str = ""
+    region: str = ""
+    region_of: str = ""
+    is_denied: bool = False
+    is_blocked: bool = False
+    is_new_account: bool = False
 
     @property
     def is_expected(self) -> bool:
         """Whether the account is so new that its reader role may not exist yet."""
-        return self.source.endswith(NEW_ACCOUNT_SUFFIX) and not self.stacks
+        return self.is_new_account and not self.stacks
 
     @property
     def denied_region(self) -> str:
         """The region, if a service control policy denies it and no watched stack is in it. Otherwise ""."""
-        is_denied = self.reason.startswith(DENIED_REGION) and not self.stacks
-        if not is_denied:
-            return ""
-        return self.source.partition(REGION_SEPARATOR)[2]
+        if self.is_blocked and not self.stacks:
+            return self.region
+        return ""
 
 
 class MemberAccounts(LenientModel):

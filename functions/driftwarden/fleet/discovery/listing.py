@@ -12,12 +12,12 @@ from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from functools import partial
 from itertools import filterfalse
-from typing import Final
+from typing import Final, Self
 
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.aws.error_codes import format_aws_error, is_denied
 from driftwarden.aws.errors import is_server_error
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, StateBucketNotFound, StateError
@@ -31,7 +31,7 @@ from driftwarden.scan.sources import open_source
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.source import StackSource
 
-DENIED_REGION: Final = "A service control policy denies cloudformation:ListStacks there."
+_DENIED_REGION: Final = "A service control policy denies cloudformation:ListStacks there."
 WHOLE_SOURCE: Final = ""
 """Takes the place of the region in a problem that affects all regions."""
 _MAX_CONCURRENT_REGIONS: Final = 8
@@ -44,6 +44,8 @@ class StackListing:
 
     Attributes:
         problems: Why there may be more stacks, by region or under `WHOLE_SOURCE`.
+        denied: The keys of the problems that are denials.
+        blocked_regions: The regions that a service control policy denies.
         revisions: The revision of each stack, by region and name.
         invalid: Describes the stacks that were left out for their name or region.
         nested: In a listing of root stacks, the others under their names in CloudFormation.
@@ -54,6 +56,15 @@ class StackListing:
     revisions: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     invalid: str = ""
     nested: Sequence[StackRef] = ()
+    denied: Sequence[str] = ()
+    blocked_regions: Sequence[str] = ()
+
+    @classmethod
+    def from_error(cls, error: Exception, reason: str, region: str = WHOLE_SOURCE) -> Self:
+        """Return the empty listing of a source or region that could not be read."""
+        if is_denied(error):
+            return cls((), {region: reason}, denied=[region])
+        return cls((), {region: reason})
 
     @property
     def has_failed(self) -> bool:
@@ -89,6 +100,8 @@ def list_source_stacks(source: StateSource, clients: Clients, *, only_roots: boo
         {region: text for listing in listings for region, text in listing.problems.items()},
         {region: found for listing in listings for region, found in listing.revisions.items()},
         nested=[ref for listing in listings for ref in listing.nested],
+        denied=[region for listing in listings for region in listing.denied],
+        blocked_regions=[region for listing in listings for region in listing.blocked_regions],
     )
 
 
@@ -143,14 +156,16 @@ def _list_region(clients: Clients, region: str, *, only_roots: bool) -> StackLis
             return _list_roots(store, region)
         listing = _list_store(store)
     except DriftwardenError as error:  # Includes the time limit of `clients`.
-        cause = str(error)
         if is_server_error(error):
-            return StackListing((), {region: cause})
+            return StackListing((), {region: str(error)})
+        advice = f"To skip a region, {_advise_on_regions()}."
         if "service control policy" in str(error.__cause__):
-            cause = DENIED_REGION
-        return StackListing((), {region: f"{cause} To skip a region, {_advise_on_regions()}."})
+            return StackListing((), {region: f"{_DENIED_REGION} {advice}"}, blocked_regions=[region])
+        return StackListing.from_error(error, f"{error} {advice}", region)
     if store.warnings:
-        return replace(listing, problems={region: " ".join(store.warnings)})
+        listing = replace(listing, problems={region: " ".join(store.warnings)})
+    if isinstance(store, CloudFormationSource) and store.denial:
+        listing = replace(listing, denied=[region])
     return listing
 
 

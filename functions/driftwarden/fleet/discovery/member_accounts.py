@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from itertools import chain
 from typing import Final
 
+from driftwarden.aws.error_codes import is_denied
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.fleet.discovery.inventory import (
@@ -32,7 +33,10 @@ def refresh_accounts(
         try:
             roles[parent] = list_roles(parent, expected)
         except DriftwardenError as error:
-            failures.append(DiscoveryFailure(source=f"the accounts of {parent}", reason=redact(str(error))))
+            source = f"the accounts of {parent}"
+            failures.append(
+                DiscoveryFailure(source=source, reason=redact(str(error)), is_denied=is_denied(error))
+            )
     added = set(chain(*roles.values())) - set(chain(*previous.roles.values()))
     added_at = previous.added_at | dict.fromkeys(sorted(added), format_timestamp(now))
     recent = {role: at for role, at in added_at.items() if now - parse_timestamp(at) < _ROLE_DEPLOYMENT_TIME}

@@ -160,8 +160,10 @@ class StateSource:
 
     @property
     def account(self) -> str:
-        """The id of the role's account. The source must have a role."""
-        return get_arn_account(str(self.role_arn))
+        """The id of the role's account, or "" without a role."""
+        if not self.role_arn:
+            return ""
+        return get_arn_account(self.role_arn)
 
     @property
     def key(self) -> tuple[SourceKind, str | None, str | None, str]:

@@ -11,7 +11,6 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
-from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.core.construct_paths import shorten_path
 from driftwarden.core.errors import AwsUnavailable, RoleNotAssumed, StateNotFound, StateUnreadable
 from driftwarden.core.findings import ResourceResult
@@ -144,7 +143,7 @@ def _describe_unscanned_stack(report: ScanReport, severity: SeverityLevel | None
     if report.destroyed or report.error is None:
         return Headline("no longer exists", counts=counts)
     cause = _FAILURE_CAUSES.get(report.error.error_class, "")
-    if not cause and mentions_denial(report.error.message):
+    if not cause and report.error.is_denied:
         cause = "access was denied"
     return Headline("the scan failed", cause, counts)
 

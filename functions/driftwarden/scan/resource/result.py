@@ -12,6 +12,7 @@ from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
+from driftwarden.core.faults import Fault
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.model import NotComparedCause, Outcome, Path, Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings
@@ -168,7 +169,7 @@ def describe_internal_error(record: ResourceState, error: Exception) -> Resource
 
 
 def build_uncompared_result(
-    record: ResourceState, why: Outcome | NotComparedCause, reason: str = "", fault: str = ""
+    record: ResourceState, why: Outcome | NotComparedCause, reason: str = "", fault: Fault | None = None
 ) -> ResourceScanResult:
     """Return the result for a resource whose properties were not compared. A cause means NOT_COMPARED."""
     if isinstance(why, Outcome):

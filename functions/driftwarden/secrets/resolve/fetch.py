@@ -23,6 +23,7 @@ from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get
 from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.faults import Fault
 from driftwarden.core.installation import join_advice
 from driftwarden.core.model import NotComparedCause
 from driftwarden.secrets.text.references import PARAMETER_STORE, SECRETS_MANAGER
@@ -105,7 +106,7 @@ class UnresolvedReference:
     cause: NotComparedCause = NotComparedCause.REFUSED
     reason: str
     is_unavailable: bool = False
-    fault: str = ""
+    fault: Fault | None = None
 
 
 Resolution: TypeAlias = ResolvedReference | UnresolvedReference

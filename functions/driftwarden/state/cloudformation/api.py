@@ -146,10 +146,11 @@ class StackApi:
                 raise StateError(f"Stack {format_untrusted(stack)} has no such change set.") from error
             log_failure(action, error)
             advice = "Try again later"
-            if code in ACCESS_DENIED_CODES:
+            is_denied = code in ACCESS_DENIED_CODES
+            if is_denied:
                 advice = f"Allow the caller {action}"
             cause = format_untrusted(format_aws_error(error), 500)
-            raise StateError(f"{request} failed ({cause}). {advice}.") from error
+            raise StateError(f"{request} failed ({cause}). {advice}.", is_stack_denied=is_denied) from error
         except LookupError as error:
             raise StateError(f"{request} returned an incomplete response. Try again later.") from error
         except RecursionError:

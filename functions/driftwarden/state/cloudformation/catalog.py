@@ -34,11 +34,18 @@ class StackCatalog:
         self.api = api
         self.read_attribute = read_attribute
         self.warnings: list[str] = []
+        self.denial: StateError | None = None
         self._get_cached = lru_cache(_MAX_CACHED_STACKS)(lambda arn, _revision: StackContents(api, arn))
         self._exports_lock = threading.Lock()
         self._exports: Mapping[str, str] | StateError = {}
         self._exports_listed_at = datetime.min.replace(tzinfo=UTC)
         self._other_regions: dict[str, StackCatalog] = {}
+
+    def add_warning(self, problem: str, error: StateError) -> None:
+        """Record what could not be read. If AWS denied that, `denial` keeps the error."""
+        self.warnings.append(f"{problem}: {error}")
+        if error.is_stack_denied:
+            self.denial = error
 
     def open_region(self, region: str) -> StackCatalog:
         """Return the catalog of a region in the same account."""
@@ -111,7 +118,7 @@ class StackCatalog:
             try:
                 children[parent.arn] = self.get_contents(parent).list_children()
             except StateError as error:
-                self.warnings.append(f"The stacks nested in {parent.name} are not listed: {error}")
+                self.add_warning(f"The stacks nested in {parent.name} are not listed", error)
 
         nested = {arn for arns in children.values() for arn in arns.values()}
         # A stack that its parent no longer lists was retained, and counts as a root. That cannot be concluded

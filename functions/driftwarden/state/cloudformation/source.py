@@ -85,6 +85,11 @@ class CloudFormationSource(StackSource):
     def warnings(self) -> tuple[str, ...]:
         return tuple(warning for catalog in self._catalogs.values() for warning in catalog.warnings)
 
+    @property
+    def denial(self) -> StateError | None:
+        """A denied request that caused one of the `warnings`."""
+        return next((catalog.denial for catalog in self._catalogs.values() if catalog.denial), None)
+
     def list_revisions(self) -> dict[StackRef, str]:
         return self._list(self._regions)
 
@@ -113,7 +118,7 @@ class CloudFormationSource(StackSource):
         try:
             resources = catalog.get_contents(self._describe_lineage(ref)[-1]).get_template().resources
         except StateError as error:
-            catalog.warnings.append(f"The construct paths of {ref.name} are unknown: {error}")
+            catalog.add_warning(f"The construct paths of {ref.name} are unknown", error)
             return {}
         return {name: get_construct_path(declaration) for name, declaration in resources.items()}
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from driftwarden.core.faults import Fault
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import Outcome, SourceKind, StackId
@@ -21,13 +22,15 @@ from driftwarden.reports.document import ScanFailure, ScanReport
 START = "2026-03-01T00:00:00Z"
 DENIED = "sqs is denied by a permissions boundary"
 DOWN = "sqs is unavailable"
+FAULTS = {DENIED: Fault(DENIED, is_denial=True), DOWN: Fault(DOWN, is_temporary=True)}
 Scan = dict[str, Any]
 
 
-def unread(fault: str, *names: str) -> Scan:
+def unread(name: str, *logical_ids: str) -> Scan:
+    fault = FAULTS.get(name)
     resources = [
-        ResourceResult(logical_id=name, resource_type="Queue", outcome=Outcome.NOT_COMPARED, fault=fault)
-        for name in names
+        ResourceResult(logical_id=item, resource_type="Queue", outcome=Outcome.NOT_COMPARED, fault=fault)
+        for item in logical_ids
     ]
     return {"resources": resources}
 

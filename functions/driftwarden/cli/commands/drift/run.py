@@ -128,9 +128,9 @@ def _warn_about_duplicates(session: CommandSession, refs: Sequence[StackRef]) ->
 
 def _report_unreadable_sources(session: CommandSession, search: StackSearch) -> list[StackReport]:
     reports = []
-    for (kind, region), reason in search.coverage.failures.items():
+    for (kind, region), error in search.coverage.failures.items():
         placeholder = StackRef(f"({SOURCE_NAMES[kind]} stacks)", region, kind)
-        reports.append(build_unreadable_report(placeholder, reason, session.redactor))
+        reports.append(build_unreadable_report(placeholder, str(error), session.redactor))
     return reports
 
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, mentions_denial
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, is_denied
 from driftwarden.cli.commands.explain import ExplainOptions
 from driftwarden.cli.commands.explain.details import ResourceDetails
 from driftwarden.cli.commands.explain.stack import explain_stack
@@ -145,7 +145,7 @@ def _explain_named(session: CommandSession, options: ExplainOptions, error: Drif
     if not resources and is_id_part(options.target):
         raise UsageError(StackQuery(options.target).describe_unknown(()))
     if not resources:
-        raise type(error)(f"{error} {_describe_search(session, options, search, error)}")
+        raise type(error)(f"{error} {_describe_search(session, options, search, error)}") from error
     if len(resources) > _MAX_EXPLAINED or (options.as_json and len(resources) > 1):
         choices = [_format_choice(session, resource) for resource in resources]
         raise UsageError(f"Several resources have this name. Use one of: {join_names(choices, _MAX_CHOICES)}")
@@ -177,7 +177,7 @@ def _describe_search(
     if options.account not in ("", session.clients.account_id):
         return f"No finding names such a resource. To search account {options.account}, add --role-arn."
     failures = search.coverage.failures.values()
-    if failures and all(map(mentions_denial, failures)):  # As under the viewer and responder policies.
+    if failures and all(map(is_denied, failures)):  # As under the viewer and responder policies.
         return (
             "No finding names such a resource. It may exist without drift, or be unwatched, in a stack that "
             "your credentials cannot read."

@@ -236,7 +236,7 @@ def _match_stacks(search: StackSearch, globs: Sequence[str]) -> tuple[list[Stack
 
 def _check_coverage(search: StackSearch) -> None:
     if search.coverage.failures:
-        raise StateError(" ".join([*search.coverage.failures.values(), "To skip a source, use --source."]))
+        raise StateError(f"{search.coverage.describe_failures()} To skip a source, use --source.")
 
 
 def _limit_to_searched(

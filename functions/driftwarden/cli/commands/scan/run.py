@@ -122,7 +122,7 @@ def _run_target(
         fleet = scanner.event.get("fleet", "")
         return [_load_result(deployment, entry, fleet) for entry in (body, *body.get("nested", ()))]
     except DriftwardenError as error:
-        message = f"{advise_on_denial('scan', str(error))} {error}".lstrip()
+        message = f"{advise_on_denial('scan', error)} {error}".lstrip()
         return [ScanResult(name=target.name, exit_status=FAILED, message=message)]
 
 
