@@ -1,7 +1,8 @@
 """Objects of other releases.
 
 `releases/{version}/{scenario}/{key}` has those that an upgrade must keep. Never edit them. For a release
-that was not published, they are only its acceptances, rules and watchlists.
+that was not published, they are only its acceptances, rules and watchlists. The snapshots of 0.9.0 have
+the key for the hash of its accepted masked value.
 """
 
 from __future__ import annotations

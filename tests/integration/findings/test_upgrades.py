@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.state.acceptances import AcceptanceDocument
+from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.acceptances import drift
 from tests.support.memory.unmanaged import CreationFleet
@@ -15,6 +16,7 @@ from tests.support.memory.watched_stack import (
     INDEX,
     LATEST,
     LEASE,
+    LOCATIONS,
     SNAPSHOT,
     WatchedCloudFormationStack,
     WatchedStack,
@@ -32,6 +34,19 @@ EDITS = {"Queue": 90, "Ssh": 1, "Admin": 1, "Cost": 1, "Function": 2}
 REPLACED = ("findings/", "snapshots/", "latest/", "reports/", "running/", "digest/", "fleets/all/alerts.json")
 """The prefixes of the objects that have had an earlier format."""
 ACCEPTED = ("Queue", "Admin")
+ADMIN_PATH = LOCATIONS["Admin"][1]
+SSH_PATH = LOCATIONS["Ssh"][1]
+ACCEPTED_PATHS = {
+    "0.7.0": ("VisibilityTimeout", ADMIN_PATH),
+    "0.9.0": (
+        "VisibilityTimeout",
+        ADMIN_PATH,
+        "Policies.Own",
+        "FileSystemConfigs",  # A whole list, with one edited element
+        "Environment.Variables.API_TOKEN",  # Masked
+        "Timeout",  # Undeclared
+    ),
+}
 
 
 @pytest.fixture(autouse=True)
@@ -169,30 +184,69 @@ def test_upgrade_has_one_notice_and_alerts_open_findings_again(
     assert stack.scan() == []
 
 
+def build_function(token: str, mount_path: str) -> dict[str, Any]:
+    file_systems = [
+        {"Arn": "data", "LocalMountPath": "/mnt/data"},
+        {"Arn": "logs", "LocalMountPath": mount_path},
+    ]
+    return {"Environment": {"Variables": {"API_TOKEN": token}}, "FileSystemConfigs": file_systems}
+
+
+def scan_findings(stack: WatchedStack) -> list[dict[str, Any]]:
+    """Run the scanner, and return the findings of its report."""
+    stack.scan(undeclared="drift")
+    return list(json.loads(stack.objects[stack.get_key(LATEST)])["findings"])
+
+
+def get_suppression_reasons(findings: list[dict[str, Any]]) -> dict[str, str]:
+    """Return the reason for each suppressed finding, by path."""
+    return {item["path"]: item["suppression"]["reason"] for item in findings if item.get("suppression")}
+
+
 @pytest.mark.parametrize("create", SOURCES)
 @pytest.mark.parametrize("release", RELEASES)
-def test_acceptances_of_an_earlier_release_apply(
+def test_acceptances_of_an_earlier_release_cover_only_their_values(
     create: type[WatchedStack], release: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    clock.start()
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
     stack = create(monkeypatch)
-    stack.live |= dict.fromkeys(ACCEPTED, 1) | {"Queue": EDITS["Queue"]}
+    stack.overrides["Function"] = build_function("Red3-Willow-Copper-64", "/mnt/logs")
+    stack.save_state(capture=False)
     objects = load_objects(release, stack.id.source.value)
     stack.objects |= objects
     if isinstance(stack, WatchedCloudFormationStack):
-        (body,) = objects.values()
+        (body,) = (body for key, body in objects.items() if key.startswith("acceptances/"))
         stack.api.stacks["Shop"].description["StackId"] = json.loads(body)["stackArn"]
-    stack.scan()
-    findings = json.loads(stack.objects[stack.get_key(LATEST)])["findings"]
-    assert [finding["suppression"]["reason"] for finding in findings] == ["incident 42"] * len(ACCEPTED)
+
+    stack.live |= {"Queue": 90, "Admin": 1, "Own": 2}
+    stack.function_settings = build_function("Gold8-Canyon-Thistle-15", "/mnt/audit") | {"Timeout": 60}
+    accepted = scan_findings(stack)
+    assert get_suppression_reasons(accepted) == dict.fromkeys(ACCEPTED_PATHS[release], "incident 42")
+
+    stack.live |= {"Queue": 91, "Own": 0}
+    stack.function_settings = build_function("Grey2-Meadow-Falcon-77", "/mnt/other") | {"Timeout": 61}
+    edited = scan_findings(stack)
+    assert {item["path"] for item in edited} == {item["path"] for item in accepted}
+    assert list(get_suppression_reasons(edited)) == [ADMIN_PATH]
 
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_rules_of_an_earlier_release_apply(stack: WatchedStack, release: str) -> None:
     stack.live["Ssh"] = 1
     stack.objects |= load_objects(release, "rule")
-    stack.scan()
-    (finding,) = json.loads(stack.objects[LATEST])["findings"]
-    assert finding["suppression"]["reason"] == "being migrated"
+    assert get_suppression_reasons(scan_findings(stack)) == {SSH_PATH: "being migrated"}
+
+
+def test_rules_of_an_earlier_release_keep_their_values_and_severities(stack: WatchedStack) -> None:
+    stack.objects |= load_objects("0.9.0", "rule")
+    stack.live |= {"Queue": 90, "Ssh": 1, "Cost": 1, "Audit": 0}
+    (detached,) = (item for item in scan_findings(stack) if not item.get("suppression"))
+    assert (detached["path"], detached["severity"]["level"]) == (LOCATIONS["Audit"][1], "high")
+
+    # Only the tag's rule has no `value`.
+    stack.live |= {"Queue": 91, "Ssh": 2, "Cost": 2}
+    assert list(get_suppression_reasons(scan_findings(stack))) == ["Tags.Cost"]
 
 
 @pytest.mark.parametrize("release", RELEASES)
