@@ -22,7 +22,7 @@ from botocore.credentials import AssumeRoleProvider
 from botocore.stub import Stubber
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.findings import Source
+from driftwarden.core.findings import ExpectedFrom
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import ResourceState
 from infra.fleet.definition import FleetMachineProps, build_fleet_definition
@@ -223,13 +223,13 @@ def test_denied_read_of_the_own_stack_fails(resource: dict[str, Any], verdict: V
     assert deployment.check_own_scan(report).verdict is verdict
 
 
-def build_scan(*sources: Source, gap: str = "") -> Any:
-    """Return a report with a finding on a function's tag from each source."""
+def build_scan(*expected_from: ExpectedFrom, gap: str = "") -> Any:
+    """Return a report with a finding on a function's tag for each `expected_from`."""
     fields = {"logical_id": "Function", "path": ("Tags", "purpose"), "suppression": None, "kind": "modified"}
     gaps = [SimpleNamespace(fixable=bool(gap), reason=gap)]
     return SimpleNamespace(
         error=None,
-        findings=[SimpleNamespace(source=source, **fields) for source in sources],
+        findings=[SimpleNamespace(expected_from=item, **fields) for item in expected_from],
         resources=[SimpleNamespace(logical_id="Function", cause=None, gaps=gaps)],
     )
 
@@ -237,10 +237,10 @@ def build_scan(*sources: Source, gap: str = "") -> Any:
 @pytest.mark.parametrize(
     ("deployed", "own", "verdict"),
     [
-        (build_scan(Source.TEMPLATE), build_scan(Source.TEMPLATE), Verdict.HOLDS),
-        (build_scan(Source.TEMPLATE), build_scan(), Verdict.FAILS),
-        (build_scan(), build_scan(Source.TEMPLATE), Verdict.FAILS),
-        (build_scan(Source.SNAPSHOT), build_scan(), Verdict.HOLDS),
+        (build_scan(ExpectedFrom.TEMPLATE), build_scan(ExpectedFrom.TEMPLATE), Verdict.HOLDS),
+        (build_scan(ExpectedFrom.TEMPLATE), build_scan(), Verdict.FAILS),
+        (build_scan(), build_scan(ExpectedFrom.TEMPLATE), Verdict.FAILS),
+        (build_scan(ExpectedFrom.SNAPSHOT), build_scan(), Verdict.HOLDS),
         (build_scan(gap="denied"), build_scan(), Verdict.FAILS),
     ],
 )

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from driftwarden.core.answer import NO, Answer
 from driftwarden.core.changed_fields import FieldPosition
 from driftwarden.core.evidence import Evidence
-from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
+from driftwarden.core.findings import ExpectedFrom, Kind, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Path, Severity
 from driftwarden.core.redacted import NO_PATH, RedactedPath
 
@@ -47,7 +47,7 @@ class Difference:
     expected: object = field(default=ABSENT, repr=False)
     live: object = field(default=ABSENT, repr=False)
     kind: Kind = Kind.MODIFIED
-    source: Source = Source.NONE
+    expected_from: ExpectedFrom = ExpectedFrom.NONE
     parent: Difference | None = field(default=None, compare=False, repr=False)
     target: str = field(default="", repr=False)
     printed_path: RedactedPath = field(default=NO_PATH, compare=False)

@@ -38,7 +38,7 @@ class Kind(StrEnum):
     """The resource no longer exists."""
 
 
-class Source(StrEnum):
+class ExpectedFrom(StrEnum):
     """Where the expected value comes from."""
 
     TEMPLATE = "template"
@@ -132,7 +132,7 @@ class Finding:
     resource_type: str
     path: RedactedPath = NO_PATH
     kind: Kind = Kind.MODIFIED
-    source: Source = Source.NONE
+    expected_from: ExpectedFrom = ExpectedFrom.NONE
     expected: Redacted = NO_VALUE
     live: Redacted = NO_VALUE
     fields: tuple[ChangedField, ...] = field(default=(), compare=False)

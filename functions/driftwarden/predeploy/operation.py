@@ -13,7 +13,7 @@ from driftwarden.compare.rules.elements import get_element
 from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.keep.template.changes import Action, ResourceChange
@@ -62,7 +62,7 @@ def _compare_with_template(scanner: ResourceScanner, scanned: ResourceScanResult
     differences = []
     for item in find_differences(record, baseline.values, live, report_operation(scanner).context):
         if not overlaps(item.path, edited_paths) and _is_written_by_deploy(record, item):
-            differences.append(replace(item, source=Source.TEMPLATE))
+            differences.append(replace(item, expected_from=ExpectedFrom.TEMPLATE))
     baseline = mask_moved_secrets(baseline, record.resource_type, live)
     mask = merge_masks(baseline.mask, scanner.collect_secrets(record, baseline, live).version_mask)
     return replace(

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from driftwarden.core.errors import StateConflict, StateUnreadable
-from driftwarden.core.findings import Finding, Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Finding, Kind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import (
@@ -272,7 +272,7 @@ def _write_state(store: StackSource, plan: AcceptPlan, lock: StackLock, redactor
 
 def is_acceptable(finding: Finding, settings: ScanSettings) -> bool:
     """Return whether `--accept` covers a finding. Additions and snapshot changes need no option."""
-    is_unrecorded = finding.kind is Kind.ADDITION or finding.source is Source.SNAPSHOT
+    is_unrecorded = finding.kind is Kind.ADDITION or finding.expected_from is ExpectedFrom.SNAPSHOT
     return is_requested(finding, settings) or (is_unrecorded and not finding.suppression)
 
 

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 from driftwarden.compare.severity.leaf_ratings import DEFAULT_SEVERITY
 from driftwarden.core.changed_fields import ChangedField, FieldKind, parse_element_step
 from driftwarden.core.fallback import fall_back_to
-from driftwarden.core.findings import Finding, Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Finding, Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import format_json
@@ -42,7 +42,7 @@ _UNNAMED_ENTRY: Final = 0
 _MAX_PATH_LENGTH: Final = 48
 _TYPE_WORD: Final = re.compile(r"[A-Z]+\d*(?![a-z])|[A-Z][a-z\d]*")
 _END_OF_CLAUSE: Final = re.compile(r"[;:] | \(")
-_BASELINES: Final = {Source.TEMPLATE: "in the template", Source.SNAPSHOT: "in the snapshot"}
+_BASELINES: Final = {ExpectedFrom.TEMPLATE: "in the template", ExpectedFrom.SNAPSHOT: "in the snapshot"}
 _VAGUE_RULES: Final = frozenset(
     {"", "G3", "G5", "A-NARROW", "B-ENV", "B-SCALE", "B-SIZE", "B-TUNE", "B-ZERO", "C-TAGABAC", "C-TEXT"}
 )
@@ -105,7 +105,7 @@ def summarize_finding(finding: Finding) -> str:
     severity = finding.severity
     text = _describe_change(change, finding.kind)
     if is_changed_again and change.live is not ABSENT:
-        text = _describe_later_change(change, finding.source)
+        text = _describe_later_change(change, finding.expected_from)
     if others := _list_described_fields(finding)[1:]:
         text += f", and {len(others):,} more"
     consequence = _format_reason(severity.rule, severity.reason)
@@ -331,7 +331,7 @@ def _describe_change(change: _Change, kind: Kind) -> str:
     return f"{name} changed"
 
 
-def _describe_later_change(change: _Change, source: Source) -> str:
+def _describe_later_change(change: _Change, expected_from: ExpectedFrom) -> str:
     """Say what a value is after a second edit, which did not start from the expected value."""
     name = _format_path(change.path)
     expected = _format_value(change.expected)
@@ -340,7 +340,7 @@ def _describe_later_change(change: _Change, source: Source) -> str:
         return f"{name} changed again"
     if not expected:
         return f"{name} is now {live}"
-    return f"{name} is now {live}, not {expected} as {_BASELINES.get(source, 'deployed')}"
+    return f"{name} is now {live}, not {expected} as {_BASELINES.get(expected_from, 'deployed')}"
 
 
 def _describe_open_port(finding: Finding) -> str:

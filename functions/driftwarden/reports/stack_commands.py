@@ -21,7 +21,7 @@ from driftwarden.core.advice import (
     format_cli_command,
     format_stack_command,
 )
-from driftwarden.core.findings import Finding, Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Finding, Kind
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.managed_stacks import ManagingTool, find_managing_tool
@@ -275,7 +275,9 @@ class StackCommands:
 
     def _may_be_recorded_mask(self, finding: Finding) -> bool:
         """A report cannot tell a mask in the state from a value that the scan redacted."""
-        is_from_state = self.ref.source is SourceKind.CDKD and finding.source is not Source.SNAPSHOT
+        is_from_state = (
+            self.ref.source is SourceKind.CDKD and finding.expected_from is not ExpectedFrom.SNAPSHOT
+        )
         return is_from_state and not finding.revertible and MASK in iter_strings(finding.expected)
 
     def format_keep(self, finding: Finding, *arguments: str) -> str:

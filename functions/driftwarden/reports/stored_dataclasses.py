@@ -27,7 +27,7 @@ from driftwarden.core.model import Path, Severity, StateOrigin
 
 JSON_KEY: Final = "json_key"
 """In a field's metadata: its stored key, if that is not its name in camelCase."""
-_ALIASES: Final = {"resource_type": "type"}
+_ALIASES: Final = {"resource_type": "type", "expected_from": "source"}
 _NOT_STORED: Final = {
     Finding: {"evidence"},
     ResourceResult: {"hashed_paths", "lists", "unknown_paths", "withheld_paths"},

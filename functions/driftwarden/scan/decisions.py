@@ -17,7 +17,7 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import GapCause, Kind, Source, SuppressionKind
+from driftwarden.core.findings import ExpectedFrom, GapCause, Kind, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Path
 from driftwarden.core.property_paths import is_within, overlaps
@@ -120,7 +120,7 @@ def _explain_difference(difference: Difference) -> PathDecision:
             rule = f"The value was accepted by {suppression.by} at {suppression.at}."
         return PathDecision(difference.path, Verdict.EXPLAINED, rule)
 
-    if difference.source is Source.SNAPSHOT:
+    if difference.expected_from is ExpectedFrom.SNAPSHOT:
         rule = "It changed since the snapshot"
     else:
         rule = _RULES_BY_KIND.get(difference.kind, "No rule treats these values as equivalent")

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.findings import Finding, RedactedResource, ResourceResult, Source, StackReport
+from driftwarden.core.findings import ExpectedFrom, Finding, RedactedResource, ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.reports.document import ScanReport
 from driftwarden.state.cloudformation.api import Item
@@ -121,7 +121,9 @@ def _describe_results(
     findings: Sequence[Finding], resources: Sequence[RedactedResource | ResourceResult]
 ) -> set[str]:
     # The caller's scan has no snapshot to compare with.
-    compared = (item for item in findings if not item.suppression and item.source is not Source.SNAPSHOT)
+    compared = (
+        item for item in findings if not item.suppression and item.expected_from is not ExpectedFrom.SNAPSHOT
+    )
     return {*map(_describe_finding, compared), *_describe_failed_reads(resources)}
 
 

@@ -123,7 +123,7 @@ def test_upgrade_that_only_the_snapshot_shows_is_routine(estate: ToolEstate) -> 
     estate.scan(NODES)
     nodes |= {"Version": "1.31", "ReleaseVersion": "1.31.2-20241115"}
     assert estate.scan(NODES) == []
-    assert {finding.source for finding in load_report(estate, NODES).findings} == {"snapshot"}
+    assert {finding.expected_from for finding in load_report(estate, NODES).findings} == {"snapshot"}
 
 
 def test_critical_change_is_never_routine(estate: ToolEstate, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,7 +13,7 @@ from driftwarden.core.changed_fields import ChangedField
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.core.findings import Finding, Kind, Source, counts_as_drift
+from driftwarden.core.findings import ExpectedFrom, Finding, Kind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import (
     MAX_EXCERPT_LENGTH,
@@ -188,7 +188,7 @@ def describe_value(
 def _convert_evidence(finding: Finding, document: ScanReport) -> TrackedEvidence:
     evidence = finding.evidence
     if evidence is None:
-        return TrackedEvidence(from_snapshot=finding.source is Source.SNAPSHOT)
+        return TrackedEvidence(from_snapshot=finding.expected_from is ExpectedFrom.SNAPSHOT)
     observation = replace(
         evidence.observation,
         built_in_level=finding.severity.built_in_level,

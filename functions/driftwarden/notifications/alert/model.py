@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 from pydantic import BeforeValidator, Field
 
 from driftwarden.core.finding_status import Certainty
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.json_model import JsonModel
@@ -86,7 +86,9 @@ class AlertFinding(AlertEntry):
     predates_scans: bool = Field(default=False, description="The resource's first scan showed the value.")
     notes: list[_Text] = Field(default=[], description="Sentences that the email prints with the finding.")
     kind: Kind | None = None
-    source: Source | None = Field(default=None, description="Where the expected value comes from.")
+    expected_from: ExpectedFrom | None = Field(
+        default=None, alias="source", description="Where the expected value comes from."
+    )
     construct_path: _Text = ""
     physical_id: _Text = ""
     console_url: str = ""

@@ -18,7 +18,7 @@ from typing import Final
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import GateError, log_internal_error
-from driftwarden.core.findings import Source
+from driftwarden.core.findings import ExpectedFrom
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, Path
 from driftwarden.remediation.model.plan import (
     PlanContent,
@@ -227,7 +227,7 @@ def _find_blocker(difference: Difference, checks: ResourceChecks) -> Blocker | N
         reason = _UNRECORDED_REASON
         if _is_watched_field(result, difference):
             reason = _WATCHED_REASON
-        if difference.source is Source.SNAPSHOT:
+        if difference.expected_from is ExpectedFrom.SNAPSHOT:
             reason += f" ({describe_earlier_value(result, difference)})"
         return Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason)
 

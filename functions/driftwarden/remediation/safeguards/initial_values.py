@@ -9,7 +9,7 @@ from typing import Any
 
 from driftwarden.compare.rules.elements import get_element, get_property, has_pairs
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path
 from driftwarden.core.property_paths import get_value, iter_nodes, replace_value
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -17,7 +17,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 
 def is_initial(difference: Difference) -> bool:
     """Return whether the planner expects AWS's initial value, because no baseline has another."""
-    is_undeclared = difference.kind is Kind.UNDECLARED and difference.source is Source.NONE
+    is_undeclared = difference.kind is Kind.UNDECLARED and difference.expected_from is ExpectedFrom.NONE
     return is_undeclared and difference.expected is not ABSENT
 
 

@@ -16,7 +16,7 @@ from dataclasses import replace
 
 from driftwarden.compare.rules.elements import get_element, get_property, has_elements, replace_element
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.remediation.safeguards.initial_values import find_initial_value
@@ -30,7 +30,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:
     """Return a difference with the value to write as `expected`. Check it with `find_snapshot_refusal`.
 
-    Its `source` is NONE for an initial value that no snapshot confirms. A change that only the snapshot shows
+    Its `expected_from` is NONE for an initial value that no snapshot confirms. A change that only the snapshot shows
     becomes revertible if the value may be written.
     """
     if item.kind is not Kind.UNDECLARED or result.live is None:
@@ -55,12 +55,15 @@ def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Di
     is_removed = is_unset(value) or value in (item.expected, *unset)
     if is_removed:
         return item
-    return replace(item, expected=value, source=Source.SNAPSHOT)
+    return replace(item, expected=value, expected_from=ExpectedFrom.SNAPSHOT)
 
 
 def has_replacement(target: Difference) -> bool:
     """Return whether an undeclared value is overwritten with the result of `choose_target`, not removed."""
-    is_undeclared = target.kind is Kind.UNDECLARED and target.source in (Source.SNAPSHOT, Source.NONE)
+    is_undeclared = target.kind is Kind.UNDECLARED and target.expected_from in (
+        ExpectedFrom.SNAPSHOT,
+        ExpectedFrom.NONE,
+    )
     return is_undeclared and not is_unset(target.expected)
 
 
@@ -70,7 +73,7 @@ def _choose_initial_value(result: ResourceScanResult, item: Difference) -> Diffe
     initial = find_initial_value(result, item.path)
     if initial in (ABSENT, item.live):
         return item
-    return replace(item, expected=initial, source=Source.NONE)
+    return replace(item, expected=initial, expected_from=ExpectedFrom.NONE)
 
 
 def _make_revertible(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:

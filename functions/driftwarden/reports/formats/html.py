@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 from driftwarden.aws.console import is_console_url
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.exit_codes import is_checked
-from driftwarden.core.findings import Finding, GapCause, ResourceResult, Source
+from driftwarden.core.findings import ExpectedFrom, Finding, GapCause, ResourceResult
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_time
@@ -195,8 +195,10 @@ def _describe_origin(findings: Sequence[Finding]) -> str:
     """Return the facts with which a reviewer can check an entry's comparison and severity."""
     kinds = dict.fromkeys(finding.kind for finding in findings)
     text = f"Kind: {', '.join(kinds)}. Severity rule: {format_rule_ids(findings[0])}."
-    if sources := dict.fromkeys(finding.source for finding in findings if finding.source is not Source.NONE):
-        text += f" Expected values are from the {' and the '.join(sources)}."
+    if expected_from := dict.fromkeys(
+        finding.expected_from for finding in findings if finding.expected_from is not ExpectedFrom.NONE
+    ):
+        text += f" Expected values are from the {' and the '.join(expected_from)}."
     if times := [finding.status.first_seen for finding in findings if finding.status]:
         text += f" Open since {format_time(min(times))}."
     return text

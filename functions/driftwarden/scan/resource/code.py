@@ -29,7 +29,7 @@ from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.findings import Gap, Source
+from driftwarden.core.findings import ExpectedFrom, Gap
 from driftwarden.core.model import ResourceState, StateOrigin
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import has_unknown
@@ -181,7 +181,11 @@ def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceSca
         expected = check.expected_hash or "the template's inline code"
         differences.append(
             Difference(
-                path=path, expected=expected, live=check.live_hash, source=Source.TEMPLATE, revertible=False
+                path=path,
+                expected=expected,
+                live=check.live_hash,
+                expected_from=ExpectedFrom.TEMPLATE,
+                revertible=False,
             )
         )
 

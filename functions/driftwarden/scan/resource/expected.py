@@ -33,7 +33,7 @@ from driftwarden.compare.split import find_differences
 from driftwarden.compare.three_way import find_contradictions
 from driftwarden.compare.unsafe import add_unsafe_values
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import (
     get_value,
@@ -80,7 +80,11 @@ class ExpectedState:
         found = find_differences(self.record, values, live, context, decisions, include_foreign=True)
         found = self._mark_recorded_masks(found, live, context)
         return [
-            replace(item, kind=self.unchanged.get(item.path, item.kind), source=self._get_source(item))
+            replace(
+                item,
+                kind=self.unchanged.get(item.path, item.kind),
+                expected_from=self._get_expected_from(item),
+            )
             for item in add_unsafe_values(found, self.record, values, live, context)
         ]
 
@@ -98,15 +102,15 @@ class ExpectedState:
             marked.append(replace(item, is_recorded_mask=item.expected == MASK or differs_only_in_masks))
         return marked
 
-    def _get_source(self, difference: Difference) -> Source:
+    def _get_expected_from(self, difference: Difference) -> ExpectedFrom:
         record = self.record
         path = difference.path
         if self.unchanged.get(path, difference.kind) is Kind.UNDECLARED and difference.expected is ABSENT:
-            return Source.NONE
+            return ExpectedFrom.NONE
         is_captured = path[0] in (record.cdkd_capture or ()) and not is_within(path, record.template_paths)
         if is_captured:
-            return Source.CAPTURE
-        return Source.TEMPLATE
+            return ExpectedFrom.CAPTURE
+        return ExpectedFrom.TEMPLATE
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

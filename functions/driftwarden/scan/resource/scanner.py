@@ -17,7 +17,7 @@ from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, ResourceResult, Source
+from driftwarden.core.findings import DriftPolicy, ExpectedFrom, Gap, GapCause, Kind, ResourceResult
 from driftwarden.core.model import (
     DeletedResource,
     LiveResource,
@@ -239,7 +239,9 @@ class ResourceScanner:
                     return scanner._build_result(record, resolved, properties, read_context)
                 return self._compare_copies(result, policy_copies, record, resolved, read_context)
             case DeletedResource():
-                deletion = Difference(path=(), kind=Kind.DELETED, source=Source.TEMPLATE, revertible=False)
+                deletion = Difference(
+                    path=(), kind=Kind.DELETED, expected_from=ExpectedFrom.TEMPLATE, revertible=False
+                )
                 return replace(build_uncompared_result(record, Outcome.DELETED), differences=(deletion,))
             case UnsupportedResource() if record.is_located_by_output:
                 return build_uncompared_result(record, Outcome.NOT_SUPPORTED, UNCERTAIN_LOCATION)

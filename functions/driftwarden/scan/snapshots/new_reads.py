@@ -16,7 +16,7 @@ from datetime import timedelta
 from typing import Any, Final
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel
@@ -115,7 +115,9 @@ class NewReadAdopter:
 
 def _is_undeclared(item: Difference) -> bool:
     """Return whether a difference is a value or child that the comparison with the template found added."""
-    is_added = item.kind in (Kind.UNDECLARED, Kind.ADDITION) and item.source is not Source.SNAPSHOT
+    is_added = (
+        item.kind in (Kind.UNDECLARED, Kind.ADDITION) and item.expected_from is not ExpectedFrom.SNAPSHOT
+    )
     return is_added and not item.suppression
 
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -90,7 +90,9 @@ class ReadComparison:
                 return True
         # AWS may have introduced a differing field after the capture. A rescan knows the capture's date.
         has_older_schema = deployment.schema_date < get_schema_date()
-        if has_older_schema and any(item.source is Source.CAPTURE for item in result.differences):
+        if has_older_schema and any(
+            item.expected_from is ExpectedFrom.CAPTURE for item in result.differences
+        ):
             return True
         return self._expected.is_corrected
 
@@ -144,7 +146,9 @@ class ReadComparison:
             return replace(result, differences=tuple(differences), snapshot_changes=())
 
         changes = tuple(
-            replace(item, kind=Kind.UNDECLARED, source=Source.SNAPSHOT, since=since, revertible=False)
+            replace(
+                item, kind=Kind.UNDECLARED, expected_from=ExpectedFrom.SNAPSHOT, since=since, revertible=False
+            )
             for item in self._undeclared.iter_changes()
             if not self._is_set_by_running_deploy(item, is_reported=overlaps(item.path, open_paths))
         )

@@ -82,7 +82,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         resource_type=record.resource_type,
         path=difference.printed_path or mask_path(difference, baseline, record),
         kind=difference.kind,
-        source=difference.source,
+        expected_from=difference.expected_from,
         expected=expected,
         live=live,
         severity=baseline.redactor.redact_reason(severity),

@@ -12,7 +12,7 @@ from botocore.exceptions import ConnectionClosedError
 
 from driftwarden.core.answer import Answer
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, SecretText, SeverityLevel
 from driftwarden.remediation.safeguards.masked_values import loses_masked_value, restores_masked_value
 from driftwarden.remediation.safeguards.model import Safeguard
@@ -342,7 +342,7 @@ def test_undeclared_retention_is_not_shortened_in_bulk(expected: int, live: int,
         expected=expected,
         live=live,
         kind=Kind.UNDECLARED,
-        source=Source.SNAPSHOT,
+        expected_from=ExpectedFrom.SNAPSHOT,
     )
     assert (
         list_reasons(make_record("SQS::Queue", {}), difference, live={"MessageRetentionPeriod": live})

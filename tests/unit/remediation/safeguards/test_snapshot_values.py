@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
+from driftwarden.core.findings import ExpectedFrom, Kind, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.rules.ignore_rules import RuleUsage
@@ -56,8 +56,10 @@ def plan_claim(
         make_scanner(record, (), "drift", *acceptances),
         ScanSettings(undeclared="drift", strict=False),
     )
-    # A forged snapshot can also influence the source that a difference claims.
-    claim = Difference(path=path, expected=earlier, live=get_element(kind, live, path), source=Source.CAPTURE)
+    # A forged snapshot can also influence the `expected_from` that a difference claims.
+    claim = Difference(
+        path=path, expected=earlier, live=get_element(kind, live, path), expected_from=ExpectedFrom.CAPTURE
+    )
     result = replace(
         rescan_offline(scanner, record, live, settings), differences=(claim,), without_snapshot=()
     )
@@ -376,7 +378,7 @@ def test_advice_says_that_a_value_was_absent() -> None:
 @table(
     "difference, expected",
     {
-        "value without a source": (replace(EXTRA, expected=0), True),
+        "value that is expected from nowhere": (replace(EXTRA, expected=0), True),
         "removal": (EXTRA, False),
         "declared value": (EDIT, False),
     },

@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import Acceptance, Properties, ResourceState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.items import PlannedRemoval
@@ -175,8 +175,8 @@ def test_element_that_becomes_revertible_knows_its_list() -> None:
 @table(
     "target, is_replaced",
     {
-        "earlier value": (replace(SIZE, source=Source.SNAPSHOT), True),
-        "captured value": (replace(SIZE, source=Source.CAPTURE), False),
+        "earlier value": (replace(SIZE, expected_from=ExpectedFrom.SNAPSHOT), True),
+        "captured value": (replace(SIZE, expected_from=ExpectedFrom.CAPTURE), False),
         "declared value": (replace(SIZE, kind=Kind.MODIFIED), False),
         "no value": (LOOP, False),
     },
@@ -186,5 +186,5 @@ def test_undeclared_value_is_replaced_or_removed(target: Difference, is_replaced
 
 
 def test_initial_value_does_not_replace_an_expected_one() -> None:
-    item = replace(LOOP, expected="Terminate", source=Source.CAPTURE)
-    assert choose(item, {"RecursiveLoop": "Allow"}).source is Source.CAPTURE
+    item = replace(LOOP, expected="Terminate", expected_from=ExpectedFrom.CAPTURE)
+    assert choose(item, {"RecursiveLoop": "Allow"}).expected_from is ExpectedFrom.CAPTURE

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import Outcome
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
@@ -112,7 +112,7 @@ def test_resource_links_only_to_the_console(scan: ScanReport, url: str, is_linke
 
 @pytest.mark.parametrize("kind", [Kind.TEMPLATE_MISMATCH, Kind.UNDECLARED, Kind.ADDITION])
 def test_mismatches_and_additions_are_labelled_and_not_in_sync(kind: Kind) -> None:
-    change = Difference(path=("P",), expected=1, live=2, kind=kind, source=Source.TEMPLATE)
+    change = Difference(path=("P",), expected=1, live=2, kind=kind, expected_from=ExpectedFrom.TEMPLATE)
     text = render(make_view(make_finding(Outcome.CLEAN, "Orders", "AWS::SQS::Queue", changes=(change,))))
     assert f"Kind: {kind}." in text
     assert "Expected values are from the template." in text

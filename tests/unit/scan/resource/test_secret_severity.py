@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.compare.coverage import is_editable
 from driftwarden.compare.rules.properties import get_record_context
-from driftwarden.core.findings import Finding, Source
+from driftwarden.core.findings import ExpectedFrom, Finding
 from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.core.property_paths import iter_leaves, map_leaves
 from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed
@@ -105,7 +105,7 @@ def test_value_that_the_snapshot_hashes_is_rated_by_its_live_value() -> None:
     task = WatchedResource("cloudformation", make_record("ECS::TaskDefinition", containers()), {})
     assert task.scan(containers(User="app")) == []
     (finding,) = task.rate(containers(User="pg://app:planted-Zq7c41be09@db/shop"))
-    assert (finding.source, finding.severity.level) == (Source.SNAPSHOT, SeverityLevel.HIGH)
+    assert (finding.expected_from, finding.severity.level) == (ExpectedFrom.SNAPSHOT, SeverityLevel.HIGH)
     assert "planted" not in repr(finding)
 
 

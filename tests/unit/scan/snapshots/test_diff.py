@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import DriftPolicy, Source
+from driftwarden.core.findings import DriftPolicy, ExpectedFrom
 from driftwarden.core.model import UNKNOWN, Acceptance, CurrentOutputs, FailedOperation, Outcome, StateOrigin
 from driftwarden.scan.resource.result import build_uncompared_result
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
@@ -111,10 +111,16 @@ def test_deleted_resource_keeps_its_snapshot_only_in_a_failed_stack(failure: Any
         (2, {"used_prefetch": True}, {}, STORED, True),
         (1, {"used_prefetch": True}, {}, STORED, False),
         (1, {"used_prefetch": True}, {"acceptances": {"It": (ACCEPTANCE,)}}, STORED, True),
-        (1, {"differences": (Difference(path=("A",), source=Source.CAPTURE),)}, {}, STORED, False),
         (
             1,
-            {"differences": (Difference(path=("A",), source=Source.CAPTURE),)},
+            {"differences": (Difference(path=("A",), expected_from=ExpectedFrom.CAPTURE),)},
+            {},
+            STORED,
+            False,
+        ),
+        (
+            1,
+            {"differences": (Difference(path=("A",), expected_from=ExpectedFrom.CAPTURE),)},
             {},
             change_deployment(schema_date=date.min),
             True,

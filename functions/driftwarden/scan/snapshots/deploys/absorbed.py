@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
@@ -79,4 +79,4 @@ def mark_absorbed(
     # Only a hash of the earlier value is left, so show the live value in that form, and allow no revert.
     if is_hashed(item.expected):
         item = replace(encoder.encode_difference(item), expected=item.expected, revertible=False)
-    return replace(item, source=Source.SNAPSHOT, since=first_read_at)
+    return replace(item, expected_from=ExpectedFrom.SNAPSHOT, since=first_read_at)

@@ -15,7 +15,7 @@ from functools import cached_property
 from driftwarden.compare.rules.blocks import is_deeply_empty
 from driftwarden.compare.rules.elements import get_element, get_property
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, FailedOperation, Path, RecordedVersion
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
@@ -129,7 +129,7 @@ class FailureEvidenceFinder:
         # The operation did not touch the resource, so it is enough to know the earlier value: from the
         # snapshot, or from a declaration that did not change.
         name = str(item.path[0])
-        if item.source is Source.SNAPSHOT or has_correct_hash(self.snapshot, name):
+        if item.expected_from is ExpectedFrom.SNAPSHOT or has_correct_hash(self.snapshot, name):
             return True
         return name != CODE_HASH and now.get(name) == before.get(name)
 
@@ -161,7 +161,7 @@ class FailureEvidenceFinder:
             return False
         record = rescan.record
         # A rescan does not use the snapshot, so it compared this value only if the version declares it.
-        if item.source is Source.SNAPSHOT:
+        if item.expected_from is ExpectedFrom.SNAPSHOT:
             declared = get_element(record.resource_type, self.result.record.properties, item.path)
             recorded = get_element(record.resource_type, record.properties, item.path)
             return declared is ABSENT and recorded is not ABSENT

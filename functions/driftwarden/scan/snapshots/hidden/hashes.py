@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Source
+from driftwarden.core.findings import ExpectedFrom
 from driftwarden.core.model import Path
 from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.registry import get_read_formats
@@ -142,7 +142,7 @@ class HashChecker:
             path=path,
             expected=declared,
             live=value.change.live,
-            source=Source.SNAPSHOT,
+            expected_from=ExpectedFrom.SNAPSHOT,
             since=entry.since,
             revertible=False,
             is_unverified=entry.is_unverified,

@@ -17,7 +17,7 @@ from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Evidence, Observation
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Severity
 from driftwarden.findings.model.finding import TrackedFinding
@@ -159,7 +159,7 @@ class EvidenceBuilder:
             # Without the key, a masked value keeps its identity until a later scan can check it.
             observation=replace(seen, hash=seen.hash or previous.hash),
             has_new_hash=is_comparable(previous.hash, seen.hash) and previous.hash != seen.hash,
-            from_snapshot=item.source is Source.SNAPSHOT,
+            from_snapshot=item.expected_from is ExpectedFrom.SNAPSHOT,
             previous_key=previous.key,
             is_unchanged=previous.is_unchanged or has_new_details,
         )

@@ -16,7 +16,7 @@ from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.changed_fields import NO_INDEX, FieldKind, undo_fields
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Source
+from driftwarden.core.findings import ExpectedFrom
 from driftwarden.core.model import ABSENT, Path, Properties
 from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.scan.resource.hashing import ValueEncoder, replace_hashes_with_unknown
@@ -41,7 +41,9 @@ def add_snapshot_fields(
         compare: Returns the changes since the snapshot, for a result with other live properties.
     """
     record = encoder.record
-    located = [item for item in result.differences if item.fields and item.source is Source.TEMPLATE]
+    located = [
+        item for item in result.differences if item.fields and item.expected_from is ExpectedFrom.TEMPLATE
+    ]
     lists = {(item.parent or item).path: item.parent or item for item in located}
     known_paths = [path for path, whole in lists.items() if _has_earlier(whole, stored, encoder, context)]
     edited = [item for item in located if (item.parent or item).path in known_paths]
@@ -94,5 +96,5 @@ def _add_change(item: Difference, change: Difference | None, changed_paths: Sequ
         return item  # The change is of the whole list, or of one element, so its fields are elsewhere.
     certain = [field for field in item.fields if field.kind is not FieldKind.UNCERTAIN]
     if change:
-        change = replace(change, source=Source.SNAPSHOT, revertible=False)
+        change = replace(change, expected_from=ExpectedFrom.SNAPSHOT, revertible=False)
     return replace(item.with_fields(certain), snapshot_change=change)

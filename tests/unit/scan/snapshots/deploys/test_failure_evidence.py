@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.answer import Answer
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Gap, Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Gap, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, FailedOperation, Outcome, RecordedVersion
 from driftwarden.scan.snapshots.deploys.failed_stacks import (
     FailureFilter,
@@ -124,7 +124,9 @@ class TestValues:
         assert find(fail(record, {TIMEOUT: 90}, reached=IT), remember({TIMEOUT: 45})) == "FAILED_DEPLOY"
 
     def test_snapshot_shows_the_earlier_value_of_an_omitted_setting(self) -> None:
-        scan = fail({}, {TIMEOUT: 90}).report(Difference(path=(TIMEOUT,), live=90, source=Source.SNAPSHOT))
+        scan = fail({}, {TIMEOUT: 90}).report(
+            Difference(path=(TIMEOUT,), live=90, expected_from=ExpectedFrom.SNAPSHOT)
+        )
         assert find(scan, remember({TIMEOUT: 45}, correct_values=None)) == "NONE"
 
     @pytest.mark.parametrize(
@@ -139,7 +141,7 @@ class TestValues:
     def test_only_a_version_that_declares_a_stored_value_explains_it(
         self, template: Any, version: Any, fields: Any, evidence: str
     ) -> None:
-        item = Difference(path=("Setting",), live=5, source=Source.SNAPSHOT, **fields)
+        item = Difference(path=("Setting",), live=5, expected_from=ExpectedFrom.SNAPSHOT, **fields)
         assert find(fail(template, {"Setting": 5}, version).report(item)) == evidence
 
     @pytest.mark.parametrize(

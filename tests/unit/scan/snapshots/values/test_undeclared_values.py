@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 
 import pytest
 
-from driftwarden.core.findings import Source
+from driftwarden.core.findings import ExpectedFrom
 from driftwarden.core.model import UNKNOWN, ResourceState, UnknownValue
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.resources import registry
@@ -55,7 +55,11 @@ class TestListElements:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS, MAIL))
         rule.scan(targets(MAIL, JOBS | NO_RETRIES))
         (item,) = rule.differences
-        assert (item.expected, item.source, item.revertible) == ([MAIL, JOBS], Source.SNAPSHOT, False)
+        assert (item.expected, item.expected_from, item.revertible) == (
+            [MAIL, JOBS],
+            ExpectedFrom.SNAPSHOT,
+            False,
+        )
 
     @both_sources
     def test_order_does_not_matter_if_one_declaration_contains_another(self, source: str) -> None:

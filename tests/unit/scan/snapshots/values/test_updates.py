@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, StateOrigin
 from driftwarden.scan.snapshots.deploys.absorbed import mark_absorbed, restore_absorbed
 from driftwarden.scan.snapshots.origin import Origin, OriginKind
@@ -314,13 +314,16 @@ class TestAbsorbedEdits:
         [
             (
                 Difference(path=("A",), expected=1),
-                {"source": Source.SNAPSHOT, "revertible": True, "seen_as_drift": False},
+                {"expected_from": ExpectedFrom.SNAPSHOT, "revertible": True, "seen_as_drift": False},
             ),
-            (Difference(path=("A",), expected=HASH), {"source": Source.SNAPSHOT, "revertible": False}),
-            (Difference(path=("A",), suppression=BY_RULE), {"source": Source.NONE}),
+            (
+                Difference(path=("A",), expected=HASH),
+                {"expected_from": ExpectedFrom.SNAPSHOT, "revertible": False},
+            ),
+            (Difference(path=("A",), suppression=BY_RULE), {"expected_from": ExpectedFrom.NONE}),
             (
                 Difference(path=("B",), kind=Kind.TEMPLATE_MISMATCH),
-                {"source": Source.NONE, "seen_as_drift": True},
+                {"expected_from": ExpectedFrom.NONE, "seen_as_drift": True},
             ),
         ],
     )
