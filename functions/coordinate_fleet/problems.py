@@ -84,7 +84,7 @@ def _describe_unscanned(missed: Sequence[StackRow], run: str, now: str) -> Probl
 
 
 def _describe_gap(gap: DiscoveryFailure, advice: str, run: str, now: str) -> Problem:
-    message = f"{gap.source}: {gap.reason}"
+    message = f"{gap.location}: {gap.reason}"
     if not gap.is_denied:
         advice = ""
     if gap.stacks:
@@ -95,12 +95,12 @@ def _describe_gap(gap: DiscoveryFailure, advice: str, run: str, now: str) -> Pro
         severity = SeverityLevel.MEDIUM
         summary = "a location cannot be read"
     return Problem(
-        key=compute_id(gap.source),
+        key=compute_id(gap.location),
         kind="fleet",
         severity=severity,
         summary=summary,
         message=redact_message(message + advice),
-        end_message=redact_message(f"It affected {gap.source}."),
+        end_message=redact_message(f"It affected {gap.location}."),
         is_lost_watch=bool(gap.stacks),
         since=now,
         run=run,
@@ -110,7 +110,7 @@ def _describe_gap(gap: DiscoveryFailure, advice: str, run: str, now: str) -> Pro
 def _describe_denied_regions(gaps: Sequence[DiscoveryFailure], run: str, now: str) -> Problem:
     """Return one problem for all accounts. Control Tower's region deny control affects most regions."""
     regions = ", ".join(sorted({gap.denied_region for gap in gaps}))
-    gap = DiscoveryFailure(source=f"Any stacks in {regions} are not watched", reason=gaps[0].reason)
+    gap = DiscoveryFailure(location=f"Any stacks in {regions} are not watched", reason=gaps[0].reason)
     return _describe_gap(gap, "", run, now).model_copy(
         update={"summary": "your organization denies some regions", "end_message": f"It affected {regions}."}
     )

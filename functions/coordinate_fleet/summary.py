@@ -34,7 +34,7 @@ from driftwarden.fleet.report.collect import load_fleet_rows
 from driftwarden.fleet.report.document import (
     FleetReport,
     StackRow,
-    UnreadableSource,
+    UnreadableLocation,
     UnwatchedItem,
     build_fleet_report,
 )
@@ -115,10 +115,10 @@ def _build_report(
     now: datetime,
 ) -> FleetReport:
     """Return the report of the fleet's stacks, with what it cannot read or does not watch."""
-    unreadable = [UnreadableSource(source=gap.source, reason=gap.reason) for gap in inventory.gaps]
+    unreadable = [UnreadableLocation(location=gap.location, reason=gap.reason) for gap in inventory.gaps]
     unwatched = []
     for item in _find_unwatched(event, environment, inventory.accounts):
-        if isinstance(item, UnreadableSource):
+        if isinstance(item, UnreadableLocation):
             unreadable.append(item)
         else:
             unwatched.append(item)
@@ -143,10 +143,10 @@ def _store_report(bucket: ReportBucket, fleet: str, report: FleetReport) -> None
 
 def _find_unwatched(
     event: FleetEvent, environment: FleetEnvironment, accounts: MemberAccounts
-) -> Iterator[UnreadableSource | UnwatchedItem]:
+) -> Iterator[UnreadableLocation | UnwatchedItem]:
     """Yield unconfigured accounts, and state buckets in the accounts that the fleet names one by one."""
 
-    def find_buckets(role: str | None) -> list[UnreadableSource | UnwatchedItem]:
+    def find_buckets(role: str | None) -> list[UnreadableLocation | UnwatchedItem]:
         with suppress(ConfigurationError):  # Discovery has already reported a failing role.
             clients = create_discovery_clients(role, event.name)
             return list(find_unwatched_buckets(clients, event.watched_buckets))

@@ -239,10 +239,10 @@ def add_vote(decision: Decision, run: ExecutionInfo, environment: GateEnvironmen
 def _is_genuine(vote: Decision, decision: Decision, run: ExecutionInfo, environment: GateEnvironment) -> bool:
     """Return whether a `decide` execution submitted this vote for this run."""
     try:
-        source = environment.verifier.require_execution(vote.execution, environment.decide_arn)
+        submission = environment.verifier.require_execution(vote.execution, environment.decide_arn)
     except UnverifiedInvocationError:
         return False
-    is_submitted = environment.verifier.is_submitted_by(vote, source, run)
+    is_submitted = environment.verifier.is_submitted_by(vote, submission, run)
     return is_submitted and vote.run_fields == decision.run_fields and vote.decision == "approve"
 
 
@@ -286,12 +286,14 @@ def _detect_forgery(
 
     verifier = environment.verifier
     try:
-        source = verifier.require_execution(stored.execution, environment.decide_arn, environment.revert_arn)
+        submission = verifier.require_execution(
+            stored.execution, environment.decide_arn, environment.revert_arn
+        )
     except UnverifiedInvocationError as error:
         return UnverifiedInvocationError(f"{prefix} any execution ({error}); {advice}")
 
     mismatch = UnverifiedInvocationError(f"{prefix} the input of {stored.execution}; {advice}")
-    if not verifier.is_submitted_by(stored, source, run) or stored.run_fields != approval.run_fields:
+    if not verifier.is_submitted_by(stored, submission, run) or stored.run_fields != approval.run_fields:
         return mismatch
     if stored.decision == "approve":
         plan = environment.audit_store.get_plan(stored.ref, stored.plan_id)

@@ -110,11 +110,11 @@ def _resolve_identities(
         if not execution:
             continue
         try:
-            source = environment.verifier.require_execution(
+            submission = environment.verifier.require_execution(
                 str(execution), environment.revert_arn, environment.decide_arn
             )
             identities[name] = parse_identity(
-                look_up_execution_caller(environment.clients, source.arn, source.started_at)
+                look_up_execution_caller(environment.clients, submission.arn, submission.started_at)
             ).arn
         except (UnverifiedInvocationError, IdentityUnknown, ServiceUnavailableError) as error:
             logger.warning("Failed to identify the %s: %s", name, error)

@@ -13,7 +13,7 @@ from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import StackNotWatched, UsageError
 from driftwarden.core.model import REGION_PATTERN, StackId, StackRef
 from driftwarden.core.omitted_source import add_omitted_source
-from driftwarden.core.settings import Source
+from driftwarden.core.settings import LaxSourceKind
 from driftwarden.fleet.settings import LISTED_STACK_KEY, ScannerSettings
 from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite, WriteEvent
 from runtime.environment import ScannerEnvironment, format_validation_error
@@ -42,7 +42,7 @@ class ScanEvent(ScannerSettings):
 
     stack: str = Field(min_length=1, max_length=512)
     region: str = Field(pattern=f"^{REGION_PATTERN}$")
-    source: Source
+    source: LaxSourceKind
     account: str = Field(default="", pattern=r"^(\d{12})?$")
     fleet: str = ""
     allow_destroyed: bool = False

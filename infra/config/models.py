@@ -148,4 +148,4 @@ def load_config(path: Path) -> DeploymentConfig:
             "If your file is elsewhere, add CONFIG=FILE to the make command."
         )
     example = "docs/reference/configuration.md"
-    return parse_toml(read_text(path), _ConfigFile, source=str(path), example=example)
+    return parse_toml(read_text(path), _ConfigFile, location=str(path), example=example)

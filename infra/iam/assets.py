@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
-from driftwarden.remediation.permissions.actions import ASSET_READS, list_s3_sources
+from driftwarden.remediation.permissions.actions import ASSET_READS, list_s3_properties
 
 from ..config.grants import ReadGrants
 from ..config.models import WatchedStack
@@ -58,6 +58,6 @@ def _list_suffixes(watched: WatchedStack) -> list[str]:
     suffixes: list[str] = []
     if "AWS::Lambda::Function" in types:
         suffixes.extend(_CODE_SUFFIXES)
-    if any(list_s3_sources(name) for name in types):
+    if any(list_s3_properties(name) for name in types):
         suffixes.extend(_DEFINITION_SUFFIXES)
     return suffixes

@@ -37,7 +37,12 @@ _MODELS: Final[dict[str, type[BaseModel]]] = {
 }
 """By the path of the schema, relative to the model's package and without `.schema.json`."""
 
-_SCHEMA_NAMES: Final = {"ExpectedFrom": "Source", "RefusalKind": "Kind", "RunOutcome": "Outcome"}
+_SCHEMA_NAMES: Final = {
+    "ExpectedFrom": "Source",
+    "RefusalKind": "Kind",
+    "RunOutcome": "Outcome",
+    "UnreadableLocation": "UnreadableSource",
+}
 """Maps class names to the names that version 1 of the schemas uses."""
 
 

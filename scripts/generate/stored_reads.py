@@ -121,8 +121,8 @@ def compute_fingerprint(
         for name in names:
             hashes[name] = _hash([read.get(name, ABSENT) for read in reads])
     for name, field in spec.non_schema_fields.items():
-        if isinstance(field.source, str):
-            hashes[name] = _hash(field.source)
+        if isinstance(field.read_from, str):
+            hashes[name] = _hash(field.read_from)
 
     if spec.name == CLOUD_CONTROL:
         paths = list(AWS_MANAGED_FIELDS)

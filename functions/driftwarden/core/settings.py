@@ -29,8 +29,8 @@ class StringFormat:
             raise ValueError(f"invalid value; expected {self.expected}")
         return value
 
-    def __get_pydantic_core_schema__(self, source: Any, handler: Any) -> Any:
-        return AfterValidator(self.validate).__get_pydantic_core_schema__(source, handler)
+    def __get_pydantic_core_schema__(self, annotated: Any, handler: Any) -> Any:
+        return AfterValidator(self.validate).__get_pydantic_core_schema__(annotated, handler)
 
     def __get_pydantic_json_schema__(self, schema: Any, handler: Any) -> Any:
         return {**handler(schema), "format": self.expected}
@@ -50,7 +50,7 @@ Prefix = Annotated[
 OwnerName = Annotated[
     str, StringFormat(r"[\w .:/=+@-]{1,256}", "1 to 256 letters, digits, spaces or `_.:/=+@-`")
 ]
-Source = Annotated[SourceKind, Strict(False)]
+LaxSourceKind = Annotated[SourceKind, Strict(False)]
 """A source that is written as text, also in a strict model."""
 SUBSCRIBER_FORMAT: Final = StringFormat(
     r"[^@\s:/]+@[^@\s]+|https://\S+|arn:aws[a-z-]*:sqs:[a-z0-9-]+:\d{12}:\S+",

@@ -15,17 +15,17 @@ from pathlib import Path
 from driftwarden.core.errors import ConfigurationError
 
 
-def decode_text(body: bytes, source: object = "") -> str:
+def decode_text(body: bytes, location: object = "") -> str:
     """Return the text without its byte order mark. Line ends are not converted.
 
     Raises:
-        ConfigurationError: The encoding is another one. The message starts with `source` and the line.
+        ConfigurationError: The encoding is another one. The message starts with `location` and the line.
     """
     try:
         return body.decode(detect_encoding(body)).lstrip("\ufeff")
     except UnicodeDecodeError as error:
         line = error.object.count(b"\n", 0, error.start) + 1
-        raise ConfigurationError(f"{source}:{line}: not UTF-8 or UTF-16 text; save it as UTF-8.") from None
+        raise ConfigurationError(f"{location}:{line}: not UTF-8 or UTF-16 text; save it as UTF-8.") from None
 
 
 def read_text(path: Path) -> str:

@@ -14,13 +14,13 @@ from driftwarden.core.formatting.validation import describe_field, describe_prob
 M = TypeVar("M", bound=BaseModel)
 
 
-def parse_toml(text: str, model: type[M], *, source: str, example: str) -> M:
+def parse_toml(text: str, model: type[M], *, location: str, example: str) -> M:
     """Parse TOML text and validate it against a model.
 
     Args:
         text: The content of a file.
         model: Pydantic model.
-        source: Names the file in errors.
+        location: Names the file in errors.
         example: Path of an example file to mention in errors.
 
     Raises:
@@ -30,23 +30,23 @@ def parse_toml(text: str, model: type[M], *, source: str, example: str) -> M:
         values = tomllib.loads(text)
     except (ValueError, RecursionError) as error:
         reason = str(error).replace("at end of document", f"at line {len(text.splitlines())}, the last")
-        raise ConfigurationError(f"{source}: not valid TOML: {reason}") from error
+        raise ConfigurationError(f"{location}: not valid TOML: {reason}") from error
     try:
         return model.model_validate(values)
     except ValidationError as error:
-        raise ConfigurationError(*_format_errors(source, text, error, example)) from error
+        raise ConfigurationError(*_format_errors(location, text, error, example)) from error
 
 
-def _format_errors(source: str, text: str, error: ValidationError, example: str) -> list[str]:
+def _format_errors(location: str, text: str, error: ValidationError, example: str) -> list[str]:
     messages = []
     for detail in error.errors(include_url=False):
         key = describe_field(detail["loc"])
         name = describe_field(detail["loc"][-1:])
         reason = _describe_error(detail["type"], detail["msg"], name, example)
-        location = f"{source}:{find_line(text, detail['loc'])}"
+        position = f"{location}:{find_line(text, detail['loc'])}"
         if key:
-            location += f": {key}"
-        messages.append(f"{location}: {reason}")
+            position += f": {key}"
+        messages.append(f"{position}: {reason}")
     return messages
 
 

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.findings.authors.recording import AuthorSource, track_authors
+from driftwarden.findings.authors.recording import AuthorLookup, track_authors
 from driftwarden.findings.health.coverage import track_coverage
 from driftwarden.findings.health.failed_stacks import track_failure
 from driftwarden.findings.health.faults import track_faults
@@ -41,7 +41,7 @@ MAX_TRACKED_FINDINGS: Final = 5_000
 
 
 def apply_scan(
-    before: FindingHistory, evidence: ScanEvidence, authors: AuthorSource | None = None
+    before: FindingHistory, evidence: ScanEvidence, authors: AuthorLookup | None = None
 ) -> FindingHistory:
     """Return a copy of the history updated with a scan's results.
 

@@ -8,7 +8,7 @@ from pydantic import Field
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.json_model import JsonModel
 from driftwarden.core.model import SourceKind
-from driftwarden.core.settings import Source
+from driftwarden.core.settings import LaxSourceKind
 from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
 
 SETTINGS_ENV_VAR: Final = "SCANNER_SETTINGS"
@@ -36,7 +36,7 @@ class ScannerSettings(JsonModel):
     scan_target: str = ""
     target_region: str = ""
     excluded_nested_stacks: list[str] = Field(default=[])
-    source: Source | None = None
+    source: LaxSourceKind | None = None
     role_arn: str | None = Field(default=None, pattern=r"^arn:[^:]+:iam::\d{12}:role/.+$")
     state_bucket: str | None = None
     state_prefix: str | None = None
@@ -45,7 +45,7 @@ class ScannerSettings(JsonModel):
     undeclared: UndeclaredMode = "drift"
     scan_interval_minutes: int = Field(default=0, ge=0)
     has_gate: bool = False
-    revert_sources: list[Source] = Field(default=list(SourceKind))
+    revert_sources: list[LaxSourceKind] = Field(default=list(SourceKind))
     changes_queue: str | None = None
     security_hub: bool = False
     event_bus: str | None = None

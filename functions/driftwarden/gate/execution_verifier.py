@@ -154,13 +154,13 @@ class ExecutionVerifier:
             return last
         return None
 
-    def is_submitted_by(self, decision: Decision, source: ExecutionInfo, run: ExecutionInfo) -> bool:
-        """Return whether the execution `source` submitted a stored decision after `run` had started."""
-        if source.started_at < run.started_at:
+    def is_submitted_by(self, decision: Decision, submission: ExecutionInfo, run: ExecutionInfo) -> bool:
+        """Return whether the execution `submission` submitted a stored decision after `run` had started."""
+        if submission.started_at < run.started_at:
             return False
-        if source.machine == self.decide_arn:
-            return matches_decide_input(decision, source.input)
-        return matches_cancel_input(decision, source.input)
+        if submission.machine == self.decide_arn:
+            return matches_decide_input(decision, submission.input)
+        return matches_cancel_input(decision, submission.input)
 
     def verify_parent(self, run: ExecutionInfo) -> None:
         """Check that a `revert` execution started this run with exactly this name and input.

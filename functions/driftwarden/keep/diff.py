@@ -66,22 +66,22 @@ def _mask_line(line: str, redactor: Redactor) -> str:
 def _list_secret_paths(template: Template, redactor: Redactor) -> list[Path]:
     """Return the secret scalars, including the defaults and mapping entries that supply one in any stack.
 
-    For `Password: !Ref Secret`, the name `Secret` stays readable. It is collected in `source_names`, so that
+    For `Password: !Ref Secret`, the name `Secret` stays readable. It is put into `supplier_names`, so that
     the parameter's default is masked instead.
     """
     masked = redactor.redact(mask_credentials(template.document, (), "", lambda _: MASK))
     leaves = list(iter_leaves(template.document))
 
     paths = []
-    source_names = {name for name, item in template.parameters.items() if has_no_echo(item)}
+    supplier_names = {name for name, item in template.parameters.items() if has_no_echo(item)}
     for path, value in leaves:
         if get_nested_value(masked, path) != value or _is_credential(template, path, value):
-            source_names.add(str(value))
-            source_names.update(list_variables(str(value)))
+            supplier_names.add(str(value))
+            supplier_names.update(list_variables(str(value)))
             if not _is_name_in_function(path):
                 paths.append(path)
 
-    return paths + [path for path, _ in leaves if _supplies_secret(path, source_names)]
+    return paths + [path for path, _ in leaves if _supplies_secret(path, supplier_names)]
 
 
 def _is_credential(template: Template, path: Path, value: Any) -> bool:
@@ -102,14 +102,14 @@ def _is_name_in_function(path: Path) -> bool:
     return is_condition or any(step in ("Ref", "Fn::GetAtt", "Fn::FindInMap") for step in path)
 
 
-def _supplies_secret(path: Path, source_names: set[str]) -> bool:
+def _supplies_secret(path: Path, supplier_names: set[str]) -> bool:
     """Return whether a scalar is the value of a parameter or mapping entry that a secret refers to."""
     if _is_parameter_value(path):
-        return path[1] in source_names
+        return path[1] in supplier_names
     if path[0] == "Mappings":
         # In `Mappings.Stages.prod.Password`, the key `prod` differs between stacks, so any key counts.
         mapping_and_entry = {*path[1:2], *path[3:4]}
-        return mapping_and_entry <= source_names
+        return mapping_and_entry <= supplier_names
     return False
 
 

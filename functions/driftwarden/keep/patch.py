@@ -34,7 +34,7 @@ from driftwarden.keep.checks.other_stacks import check_other_stacks
 from driftwarden.keep.patching.expressions import ExpressionEditor
 from driftwarden.keep.patching.lost_references import check_keeps_references
 from driftwarden.keep.patching.references import ReferenceBuilder
-from driftwarden.keep.patching.sam import SamSource, is_sam
+from driftwarden.keep.patching.sam import SamConverter, is_sam
 from driftwarden.keep.stack_names.stack_identifiers import StackIdentifiers
 from driftwarden.keep.template.draft import TemplateDraft
 from driftwarden.keep.text.refusal import Refusal
@@ -140,10 +140,10 @@ class Patcher:
         old = record.properties
         new: Any = planned
         if is_sam(draft.source, logical_id):
-            source = SamSource(draft.source, logical_id, record.resource_type, draft.evaluator.evaluate)
-            path = source.path
-            old = source.declared
-            new = source.convert(record.properties, planned)
+            converter = SamConverter(draft.source, logical_id, record.resource_type, draft.evaluator.evaluate)
+            path = converter.path
+            old = converter.declared
+            new = converter.convert(record.properties, planned)
         if old and not new:
             new = ABSENT  # The key `Properties` is removed with the last property.
 

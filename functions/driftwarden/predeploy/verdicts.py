@@ -154,12 +154,12 @@ def _is_redeclared(old: ResourceState, new: ResourceState, change: ResourceChang
     if path in change.paths:
         return True
 
-    sources = [path[:1]]
+    inputs = [path[:1]]
     if spec := get_declaration(old.resource_type):
-        sources += [(name,) for name in spec.derived_from.get(str(path[0]), ())]
-    has_changed_source = any(overlaps(source, change.paths) for source in sources)
+        inputs += [(name,) for name in spec.derived_from.get(str(path[0]), ())]
+    has_changed_input = any(overlaps(item, change.paths) for item in inputs)
     is_tag = get_property(old.resource_type, path[:-1]).is_resource_tags
-    if has_changed_source or (is_tag and old.stack_tags != new.stack_tags):
+    if has_changed_input or (is_tag and old.stack_tags != new.stack_tags):
         return hash_declaration(old, path) != hash_declaration(new, path)
     return False
 

@@ -125,9 +125,9 @@ _TABLE_INPUTS: Final = {
 }
 
 
-def _expand_table(source: ExpansionInput) -> Properties:
+def _expand_table(given: ExpansionInput) -> Properties:
     """Return the properties of the equivalent `AWS::DynamoDB::Table`."""
-    declared = source.record.properties
+    declared = given.record.properties
     table = {name: declared[key] for key, name in _TABLE_INPUTS.items() if key in declared}
     # The schema gives `KeySchema` no fields, so each name is capitalized first.
     return dict(to_schema_spelling(capitalize_keys()(table), get_root_shape(TABLE.name)))
@@ -157,7 +157,7 @@ def _declare_amplify_table(name: str) -> ResourceType:
         ),
         expansions=(
             Expansion(
-                sources=("tableName",),
+                document_properties=("tableName",),
                 options=options,
                 expand=_expand_table,
                 targets=tuple(_TABLE_INPUTS.values()),

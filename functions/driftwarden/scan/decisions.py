@@ -25,8 +25,8 @@ from driftwarden.scan.evaluate.evaluation import describe_ownership
 from driftwarden.scan.explanation import Explanation, build_explanation
 from driftwarden.scan.resource.result import ResourceScanResult
 
-ORIGIN_SOURCE: Final = "scan/snapshots/origin.py"
-"""The `Explanation.source` of a decision about whether a deploy set a value."""
+ORIGIN_FILE: Final = "scan/snapshots/origin.py"
+"""The `Explanation.defined_in` of a decision about whether a deploy set a value."""
 _UNCHECKED_RULE: Final = "The value is undeclared, and no default, snapshot or capture says what to expect."
 _RULES_BY_KIND: Final = {
     Kind.UNDECLARED: "The value is undeclared and is not an AWS default",
@@ -58,7 +58,7 @@ def explain_result(result: ResourceScanResult) -> list[Explanation]:
         explanations.append(build_explanation(format_path(path), root, decision))
     for origin in origins:
         path = printed.get(origin.path) or result.mask_path(Difference(path=origin.path))
-        explanations.append(Explanation(format_path(path), origin.verdict, origin.rule, ORIGIN_SOURCE))
+        explanations.append(Explanation(format_path(path), origin.verdict, origin.rule, ORIGIN_FILE))
     return sorted(explanations)
 
 
@@ -72,7 +72,7 @@ def _iter_origins(result: ResourceScanResult) -> Iterator[PathDecision]:
 
 
 def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> list[PathDecision]:
-    """Return the decisions of three sources, in order of precedence.
+    """Return the three kinds of decisions, in order of precedence.
 
     1. The scan's result: its differences, and its gaps (the values that it could not compare).
     2. What the comparison rules recorded, outside the paths of 1.

@@ -20,24 +20,24 @@ _VALUE_RULES_ORIGIN: Final = "compare/values/equivalence.py"
 
 
 class Explanation(NamedTuple):
-    """A redacted decision. `source` is where its rule is defined, or where one would be added."""
+    """A redacted decision. `defined_in` is where its rule is defined, or where one would be added."""
 
     path: PrintedPath
     verdict: Verdict
     rule: str
-    source: str = ""
+    defined_in: str = ""
     evidence: str = ""
 
     def __str__(self) -> str:
         text = f"{self.path}: {self.verdict}. {self.rule}"
-        if origin := [part for part in (self.source, self.evidence) if part]:
+        if origin := [part for part in (self.defined_in, self.evidence) if part]:
             text += f" [{': '.join(origin)}]"
         return text
 
     def to_json(self) -> dict[str, object]:
         """Return the object that `compare --why` prints."""
         fields = {"path": self.path, "decision": self.verdict.value, "accepted": self.verdict.is_accepted}
-        optional = {"rule": self.rule, "declared": self.source, "evidence": self.evidence}
+        optional = {"rule": self.rule, "declared": self.defined_in, "evidence": self.evidence}
         return {**fields, **{name: text for name, text in optional.items() if text}}
 
 
@@ -74,7 +74,7 @@ def _describe_comparison(prop: PropertyContext) -> str:
 
 
 def _locate_general_rule(prop: PropertyContext, decision: PathDecision) -> str:
-    """Return the `Explanation.source` for a property that declares no comparison rule of its own.
+    """Return the `Explanation.defined_in` for a property that declares no comparison rule of its own.
 
     The first that applies is named:
     1. What gave the value its kind: the schema, or else the rules for property names.

@@ -16,7 +16,7 @@ from driftwarden.scan.read.code import AssetHashes
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.scheduler import ReadScheduler
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.resource.secret_sources import read_recorded_sources
+from driftwarden.scan.resource.secret_holders import read_recorded_holders
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.open_findings.acceptances import find_accepted_captures
 from driftwarden.secrets import ReferenceResolver
@@ -39,7 +39,7 @@ def create_scanners(
         scanner = create_resource_scanner(state, clients, resolver, rate_limiter, settings, scheduler)
         scanners.append(replace(scanner, account_listings=listings, asset_hashes=hashes))
     for scanner in scanners:
-        read_recorded_sources(scanner, settings.only)
+        read_recorded_holders(scanner, settings.only)
     return scanners
 
 

@@ -31,7 +31,7 @@ from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
 from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.resource.secret_sources import read_other_sources, register_unneeded_secrets
+from driftwarden.scan.resource.secret_holders import read_other_holders, register_unneeded_secrets
 from driftwarden.scan.resource.unread_secrets import (
     UNREAD_SECRETS_WARNING,
     mask_possible_secrets,
@@ -357,7 +357,7 @@ def _collect_secrets(
     """Register the secrets that no comparison needed, but of which a finding can have a copy."""
     register_unneeded_secrets(resolver, scanners, found)
     for scanner, results in zip(scanners, found, strict=True):
-        read_other_sources(scanner, settings.only, results)
+        read_other_holders(scanner, settings.only, results)
 
 
 def _compare_with_snapshot(

@@ -160,16 +160,16 @@ class OwnerSearch:
         if bucket is None:
             return []
         local_regions = (self.access.region, "")  # Legacy state can lack a region.
-        source = CdkdDeclarations(bucket, self.keys)
-        for ref in source.list_deploying():
+        loader = CdkdDeclarations(bucket, self.keys)
+        for ref in loader.list_deploying():
             started_at = ""
-            if locked_at := source.find_deploy_start(ref):
+            if locked_at := loader.find_deploy_start(ref):
                 started_at = format_timestamp(locked_at - _CLOCK_SKEW)
             self._deploys.append(_Deploy(ref.name, ref.region in local_regions, started_at))
 
         stacks = []
         wants_global_resource = self._wants_global_resource()
-        for uri, stack in source.list_stacks().items():
+        for uri, stack in loader.list_stacks().items():
             is_local = stack.ref.region in local_regions
             if is_local or wants_global_resource:
                 read = partial(_read_state, bucket, uri.removeprefix(f"s3://{bucket.name}/"), stack.ref)

@@ -15,7 +15,7 @@ from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.reads import Call
 from driftwarden.scan.read.calls import wrap_client_error
-from driftwarden.secrets.resolve.fetch import SecretSource, _describe_error
+from driftwarden.secrets.resolve.fetch import SecretLocation, _describe_error
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 
 DENIED = "User: arn:aws:sts::111122223333:assumed-role/scan/x is not authorized to perform:"
@@ -83,7 +83,9 @@ def test_denial_that_names_no_action_advises_only_those_that_a_scanner_lacks() -
 def test_denied_reference_names_the_secret_or_its_key(
     service: str, message: str, expected: dict[str, Any]
 ) -> None:
-    advice = _describe_error(SecretSource(service, "us-east-1", "db"), "AccessDenied", f"{DENIED} {message}")
+    advice = _describe_error(
+        SecretLocation(service, "us-east-1", "db"), "AccessDenied", f"{DENIED} {message}"
+    )
     assert parse_read_settings(advice) == expected
 
 

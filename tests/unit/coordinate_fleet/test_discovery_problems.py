@@ -21,7 +21,7 @@ ACCOUNT = "account 111122223333"
     },
 )
 def test_severity_depends_on_the_lost_stacks(is_new: bool, stacks: int, expected: list[object]) -> None:
-    gap = DiscoveryFailure(source=ACCOUNT, reason="AccessDenied.", stacks=stacks, is_new_account=is_new)
+    gap = DiscoveryFailure(location=ACCOUNT, reason="AccessDenied.", stacks=stacks, is_new_account=is_new)
     inventory = StackInventory(fleet="all", gaps=[gap])
     changes = InventoryChanges(inventory=inventory, discovered=(), new=(), unselected=())
 

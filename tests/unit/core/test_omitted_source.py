@@ -14,7 +14,7 @@ from driftwarden.core.findings import DriftPolicy
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.fleet.deployment.lookup import Deployment, StackScanTarget
-from driftwarden.fleet.discovery.inventory import StackInventory
+from driftwarden.fleet.discovery.inventory import MemberAccounts, StackInventory
 from driftwarden.fleet.report.document import FleetReport, UnwatchedItem
 from driftwarden.gate.audit_store import compute_decision_hash
 from driftwarden.gate.documents import Decision, PlanDocument, RunOutcome
@@ -150,6 +150,16 @@ def test_fleet_member_without_a_source_is_a_cdkd_stack() -> None:
     member = {**SHOP, "roleArn": "", "statePrefix": "cdkd"}
     inventory = StackInventory.parse(encode({"schemaVersion": 1, "fleet": "all", "members": [member]}))
     assert inventory.members[0].stack_id == CDKD_SHOP
+
+
+def test_unreadable_location_is_stored_under_the_key_source() -> None:
+    stored = {"source": "the accounts of o-1", "reason": "Denied."}
+    accounts = MemberAccounts.model_validate({"failures": [stored]})
+    assert accounts.failures[0].location == "the accounts of o-1"
+    assert json.loads(accounts.model_dump_json())["failures"][0]["source"] == "the accounts of o-1"
+
+    report = FleetReport.parse(encode(FLEET | {"unreadable": [stored]}))
+    assert json.loads(report.to_json_bytes())["unreadable"] == [stored]
 
 
 def test_stack_output_without_a_source_names_a_cdkd_stack() -> None:

@@ -21,7 +21,7 @@ from driftwarden.fleet.report import page as fleet_pages
 from driftwarden.fleet.report.document import (
     FleetReport,
     StackRow,
-    UnreadableSource,
+    UnreadableLocation,
     UnwatchedItem,
     build_fleet_report,
 )
@@ -89,7 +89,7 @@ def report(document: Factory, failure_report: Factory) -> FleetReport:
             ),
         ],
         now=NOW,
-        unreadable=[UnreadableSource(source="fleet shops", reason=HOSTILE_TEXT)],
+        unreadable=[UnreadableLocation(location="fleet shops", reason=HOSTILE_TEXT)],
         unwatched=[UnwatchedItem(kind="account", account="444455556666", name="sandbox")],
     )
 

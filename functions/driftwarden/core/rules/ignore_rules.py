@@ -19,7 +19,7 @@ class FileRule:
     Attributes:
         number: 1-based position among the file's rules of the same kind.
         line: Line number of the rule's TOML table header.
-        source: The file's S3 URI or local path.
+        location: The file's S3 URI or local path.
         conditions: Patterns that the live value must match, each with a path inside that value.
         added_by: See `Suppression`, also for `added_at`. Both are empty in a local file.
     """
@@ -32,7 +32,7 @@ class FileRule:
     path: Path
     reason: str
     owner: str = ""
-    source: str = field(default="", compare=False)
+    location: str = field(default="", compare=False)
     expires: date | None = None
     conditions: tuple[tuple[Path, Any], ...] = field(default=(), hash=False)
     added_by: str = field(default="", compare=False)

@@ -255,42 +255,42 @@ class _StateRuleFile(_RuleFile):
     alerts: Annotated[_AlertsTable, BeforeValidator(_reject_setting)] = _AlertsTable()
 
 
-def parse_rule_file(body: bytes, source: str, kind: SourceKind) -> RuleFile:
+def parse_rule_file(body: bytes, location: str, kind: SourceKind) -> RuleFile:
     """Parse a rule file.
 
     Args:
         body: TOML, in an encoding that `decode_text` accepts.
-        source: Names the file in errors and reports.
+        location: Names the file in errors and reports.
         kind: The stacks that its rules are for. cdkd's file has no exclusions or settings, because whoever
             deploys a stack can write it.
 
     Raises:
         ConfigurationError: The file is invalid. The message gives the line and key of each problem.
     """
-    text = decode_text(body, source)
+    text = decode_text(body, location)
     model = _StateRuleFile if kind == SourceKind.CDKD else _RuleFile
-    file = parse_toml(text, model, source=source, example="docs/reference/rule-file.md")
+    file = parse_toml(text, model, location=location, example="docs/reference/rule-file.md")
     return RuleFile(
-        rules=_build_rules(file, text, source),
+        rules=_build_rules(file, text, location),
         exclusions=tuple(Exclusion(**table.model_dump()) for table in file.exclude),
         alerts=AlertSettings(**file.alerts.model_dump()),
     )
 
 
-def parse_rules(text: str, source: str = "the rule file") -> tuple[FileRule, ...]:
+def parse_rules(text: str, location: str = "the rule file") -> tuple[FileRule, ...]:
     """Return only the rules of a local file, which may also have settings. See `parse_rule_file`."""
-    return parse_rule_file(text.encode(errors="surrogatepass"), source, SourceKind.CLOUDFORMATION).rules
+    return parse_rule_file(text.encode(errors="surrogatepass"), location, SourceKind.CLOUDFORMATION).rules
 
 
-def _build_rules(file: _RuleFile, text: str, source: str) -> tuple[FileRule, ...]:
+def _build_rules(file: _RuleFile, text: str, location: str) -> tuple[FileRule, ...]:
     rules: list[FileRule] = []
     kinds = (("ignore", IgnoreRule, file.ignore), ("severity", SeverityRule, file.severity))
     for kind, rule_class, tables in kinds:
         for index, table in enumerate(tables):
             line = find_line(text, (kind, index))
-            rules.append(rule_class(number=index + 1, line=line, source=source, **table.to_arguments()))
+            rules.append(rule_class(number=index + 1, line=line, location=location, **table.to_arguments()))
 
     for number, account in enumerate(file.trusted_accounts, start=1):
         line = find_line(text, ("trusted_accounts",))
-        rules.append(TrustedAccount(number=number, line=line, source=source, account=account))
+        rules.append(TrustedAccount(number=number, line=line, location=location, account=account))
     return tuple(rules)

@@ -26,7 +26,7 @@ MAX_REVISIONS: Final = 10
 _LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="this scan does not look up authors")
 
 
-class AuthorSource(Protocol):
+class AuthorLookup(Protocol):
     """Reads event history. See `AuthorFinder`."""
 
     def find(self, finding: Finding) -> Author:
@@ -40,7 +40,7 @@ class AuthorSource(Protocol):
 
 
 def track_authors(
-    before: FindingHistory, after: FindingHistory, evidence: ScanEvidence, event_history: AuthorSource | None
+    before: FindingHistory, after: FindingHistory, evidence: ScanEvidence, event_history: AuthorLookup | None
 ) -> FindingHistory:
     """Return the history `after` a scan, with each new `Revision`, and with current authors.
 
@@ -58,7 +58,7 @@ def track_authors(
 
 class _AuthorTracker:
     def __init__(
-        self, before: FindingHistory, evidence: ScanEvidence, event_history: AuthorSource | None
+        self, before: FindingHistory, evidence: ScanEvidence, event_history: AuthorLookup | None
     ) -> None:
         self._event_history = event_history
         self._document = evidence.document

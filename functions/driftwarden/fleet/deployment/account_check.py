@@ -18,7 +18,7 @@ from driftwarden.fleet.discovery.listing import WHOLE_SOURCE, StackListing, list
 from driftwarden.fleet.discovery.sources import StateSource
 from driftwarden.fleet.report.document import (
     StackRow,
-    UnreadableSource,
+    UnreadableLocation,
     UnwatchedItem,
 )
 from driftwarden.state.keys import DEFAULT_PREFIX
@@ -52,7 +52,9 @@ def check_account(
 
     errors = dict.fromkeys(error for listing in listings.values() for error in listing.problems.values())
     for error in errors:
-        status.unreadable.append(UnreadableSource(source=f"the stacks of account {account}", reason=error))
+        status.unreadable.append(
+            UnreadableLocation(location=f"the stacks of account {account}", reason=error)
+        )
     places = ", ".join(regions).replace("*", "all regions")
     status.unwatched_scope = f"account {account} ({places})"
     if errors:

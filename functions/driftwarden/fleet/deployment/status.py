@@ -19,7 +19,7 @@ from driftwarden.fleet.report.document import (
     DESTROYED_RETENTION,
     FleetReport,
     StackRow,
-    UnreadableSource,
+    UnreadableLocation,
     UnwatchedItem,
 )
 from driftwarden.fleet.report.rows import mark_excluded
@@ -32,7 +32,7 @@ class EstateStatus:
     """The parts of a `FleetReport`, before filters are applied."""
 
     rows: list[StackRow] = field(default_factory=list)
-    unreadable: list[UnreadableSource] = field(default_factory=list)
+    unreadable: list[UnreadableLocation] = field(default_factory=list)
     unwatched: list[UnwatchedItem] = field(default_factory=list)
     unwatched_scope: str = ""
     exclusions: list[Exclusion] = field(default_factory=list)
@@ -129,7 +129,7 @@ def find_unused_rules(reports: ReportBucket, status: EstateStatus) -> Iterator[s
 
 def _find_stopped_fleets(
     fleets: Mapping[str, FleetScanTarget], summaries: Mapping[str, FleetReport], now: datetime
-) -> Iterator[UnreadableSource]:
+) -> Iterator[UnreadableLocation]:
     for key, fleet in fleets.items():
         problem = "No run has finished"
         if key in summaries:
@@ -138,4 +138,4 @@ def _find_stopped_fleets(
                 continue
             problem += f" since {format_time(last_run)}"
         reason = f"{problem}, so stacks may be missing or outdated."
-        yield UnreadableSource(source=f"fleet {fleet.name}", reason=reason)
+        yield UnreadableLocation(location=f"fleet {fleet.name}", reason=reason)

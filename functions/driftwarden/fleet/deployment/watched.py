@@ -155,4 +155,4 @@ def _explain_missing(inventory: StackInventory, query: StackQuery) -> Iterator[s
     )
     if gaps := [gap for gap in inventory.gaps if query.account in ("", gap.account)]:
         locations = format_count(len(gaps), "location")
-        yield f"{locations} could not be read, such as {gaps[0].source}: {gaps[0].reason}"
+        yield f"{locations} could not be read, such as {gaps[0].location}: {gaps[0].reason}"

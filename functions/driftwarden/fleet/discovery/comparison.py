@@ -98,7 +98,7 @@ class _MemberBuilder:
         self._now = now
         self._has_new_selection = has_new_selection
         self._readable_accounts = set(previous.listed_accounts)
-        self._failed_places = {failure.source for failure in previous.gaps}
+        self._failed_places = {failure.location for failure in previous.gaps}
         self._outage_starts: dict[object, str] = {}
         for member in previous.members:
             if member.is_unlisted:
@@ -151,7 +151,7 @@ def _collect_members(
         if listing.invalid:
             failures.append(
                 DiscoveryFailure(
-                    source=f"{source}, invalid names", reason=listing.invalid, account=source.account
+                    location=f"{source}, invalid names", reason=listing.invalid, account=source.account
                 )
             )
         for ref in filter(source.includes, listing.refs):
@@ -237,33 +237,33 @@ def _build_listing_failure(
 ) -> DiscoveryFailure:
     """Return the failure for the problem that a listing has under a region or `WHOLE_SOURCE`."""
     failure = DiscoveryFailure(
-        source=str(source),
+        location=str(source),
         reason=listing.problems[region],
         account=source.account,
         is_denied=region in listing.denied,
     )
     if region != WHOLE_SOURCE:
         update = {
-            "source": _describe_region(source, region),
+            "location": _describe_region(source, region),
             "region": region,
             "region_of": str(source),
             "is_blocked": region in listing.blocked_regions,
         }
         return failure.model_copy(update=update)
     if source.role_arn in accounts.added_at:
-        return failure.model_copy(update={"source": f"{source} (new account)", "is_new_account": True})
+        return failure.model_copy(update={"location": f"{source} (new account)", "is_new_account": True})
     return failure
 
 
 def _describe_region(source: StateSource, region: str) -> str:
-    """Return the `DiscoveryFailure.source` of one region."""
+    """Return the `DiscoveryFailure.location` of one region."""
     return f"{source}, region {region}"
 
 
 def _build_missing_region_failure(source: StateSource, ref: StackRef) -> DiscoveryFailure:
     """Return the failure for a cdkd stack whose legacy state names no region."""
     return DiscoveryFailure(
-        source=f"{source}, stack {ref.name}",
+        location=f"{source}, stack {ref.name}",
         reason="Its state file has no region. Deploy a change to migrate it.",
         account=source.account,
     )
@@ -275,7 +275,7 @@ def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> Discove
         f"{member.state_bucket or 'the default bucket'}/{member.state_prefix}" for member in (first, second)
     )
     return DiscoveryFailure(
-        source=f"stack {second.stack} in {second.region} of account {second.account}",
+        location=f"stack {second.stack} in {second.region} of account {second.account}",
         reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; delete the other.",
         account=second.account,
     )

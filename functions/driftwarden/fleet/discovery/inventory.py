@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from itertools import zip_longest
 from typing import Any, Literal, TypeVar
 
-from pydantic import Field
+from pydantic import ConfigDict, Field
 
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.grouping import group_by
@@ -19,8 +19,6 @@ from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.unmanaged.watchlist import UnmanagedResource
-
-"""Parts of `DiscoveryFailure.source`, as in `fleet shops, role <arn>, CloudFormation, region eu-west-1`."""
 
 T = TypeVar("T")
 
@@ -60,6 +58,7 @@ class DiscoveryFailure(LenientModel):
     """An account, region, bucket or state file that discovery could not use, and the reason.
 
     Attributes:
+        location: Such as `fleet shops, role <arn>, CloudFormation, region eu-west-1`.
         stacks: Number of watched stacks that are not scanned because of it.
         account: The account that it is in, if that is known.
         region: Set if it is one region of a source. `region_of` then names that source.
@@ -68,7 +67,9 @@ class DiscoveryFailure(LenientModel):
         is_new_account: The whole account is unreadable, and has only just joined the fleet.
     """
 
-    source: str
+    model_config = ConfigDict(serialize_by_alias=True)
+
+    location: str = Field(validation_alias="source", serialization_alias="source")
     reason: str
     stacks: int = 0
     account: str = ""

@@ -33,9 +33,9 @@ def refresh_accounts(
         try:
             roles[parent] = list_roles(parent, expected)
         except DriftwardenError as error:
-            source = f"the accounts of {parent}"
+            location = f"the accounts of {parent}"
             failures.append(
-                DiscoveryFailure(source=source, reason=redact(str(error)), is_denied=is_denied(error))
+                DiscoveryFailure(location=location, reason=redact(str(error)), is_denied=is_denied(error))
             )
     added = set(chain(*roles.values())) - set(chain(*previous.roles.values()))
     added_at = previous.added_at | dict.fromkeys(sorted(added), format_timestamp(now))

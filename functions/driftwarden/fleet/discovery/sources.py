@@ -19,10 +19,10 @@ from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.settings import (
     TABLE_CONFIG,
     BucketName,
+    LaxSourceKind,
     OwnerName,
     Prefix,
     RoleArn,
-    Source,
     StringFormat,
 )
 from driftwarden.core.stacks import list_lineage
@@ -42,7 +42,7 @@ class SourceSettings(BaseModel):
 
     model_config = TABLE_CONFIG
 
-    source: Source | None = None
+    source: LaxSourceKind | None = None
     """The tool that deploys the stacks. A `[[stacks]]` table needs it.
 
     A fleet covers both tools by default.
@@ -70,7 +70,7 @@ class FleetDefinition(SourceSettings):
     """Limit the organization to these organizational units and the units below them."""
     revert_units: list[UnitId] = []
     """The units, or the root, whose accounts get a revert role. Required to revert in an organization."""
-    revert_sources: list[Source] = []
+    revert_sources: list[LaxSourceKind] = []
     """The sources that `revert` covers. If empty, the fleet's `source`, or else only CloudFormation."""
     role_arns: list[RoleArn] = []
     """Reader roles in other accounts. Without these or an organization, this account is scanned."""

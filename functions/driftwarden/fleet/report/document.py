@@ -1,4 +1,4 @@
-"""The fleet report: status per stack, unreadable sources, and unwatched stacks, buckets and accounts.
+"""The fleet report: status per stack, unreadable locations, and unwatched stacks, buckets and accounts.
 
 It is built from stored scan results. `make schemas` generates `fleet.schema.json`.
 """
@@ -181,10 +181,10 @@ class StackRow(LenientModel, StoredStackModel, StackFieldsMixin):
         return lines
 
 
-class UnreadableSource(LenientModel):
+class UnreadableLocation(LenientModel):
     """An account or bucket that could not be listed, so its stacks are unknown."""
 
-    source: str
+    location: str = Field(validation_alias="source", serialization_alias="source")
     reason: str
 
 
@@ -242,7 +242,7 @@ class FleetReport(VersionedModel):
     generated_at: str
     totals: FleetTotals
     stacks: list[StackRow]
-    unreadable: list[UnreadableSource]
+    unreadable: list[UnreadableLocation]
     unwatched: list[UnwatchedItem]
     unwatched_scope: str = ""
     destroyed: list[StackRow] = Field(default=[])
@@ -305,7 +305,7 @@ def build_fleet_report(
     rows: Iterable[StackRow],
     *,
     now: datetime,
-    unreadable: Iterable[UnreadableSource] = (),
+    unreadable: Iterable[UnreadableLocation] = (),
     unwatched: Iterable[UnwatchedItem] = (),
 ) -> FleetReport:
     """Sort the rows by severity and compute the totals. All text must already be redacted.
@@ -313,7 +313,7 @@ def build_fleet_report(
     Args:
         rows: One row per stack. Destroyed stacks are listed separately and excluded from the totals.
         now: Generation time.
-        unreadable: State sources that could not be read.
+        unreadable: Accounts, regions and buckets that could not be read.
         unwatched: Items to list as not watched.
     """
     rows = sorted(rows, key=_get_sort_key)

@@ -104,9 +104,9 @@ def _lay_out(edit: StackEdit, get_url: Callable[[str], str]) -> Row:
 
 def _iter_uncompared(report: FleetReport) -> Iterator[TextList]:
     """Yield everything in which drift may have gone unnoticed, most important first."""
-    sources = list(dict.fromkeys(item.source for item in report.unreadable))
-    reasons = [f"{item.source}: {item.reason}" for item in report.unreadable]
-    yield TextList(f"{join_names(sources, 1)} (not readable)", reasons, is_urgent=True)
+    locations = list(dict.fromkeys(item.location for item in report.unreadable))
+    reasons = [f"{item.location}: {item.reason}" for item in report.unreadable]
+    yield TextList(f"{join_names(locations, 1)} (not readable)", reasons, is_urgent=True)
 
     failed = [f"{row.stack_id.description}: {row.problem}" for row in report.stacks if row.problem]
     yield TextList(f"{format_count(len(failed), 'stack')} without a current scan", failed, is_urgent=True)

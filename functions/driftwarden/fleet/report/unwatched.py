@@ -10,7 +10,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.fleet.discovery.organization import iter_active_accounts
-from driftwarden.fleet.report.document import UnreadableSource, UnwatchedItem
+from driftwarden.fleet.report.document import UnreadableLocation, UnwatchedItem
 
 _STATE_BUCKET_PREFIX: Final = "cdkd-state-"
 """Prefix of cdkd's default state bucket names."""
@@ -18,7 +18,7 @@ _STATE_BUCKET_PREFIX: Final = "cdkd-state-"
 
 def find_unwatched_buckets(
     clients: Clients, watched: Collection[str]
-) -> Iterator[UnwatchedItem | UnreadableSource]:
+) -> Iterator[UnwatchedItem | UnreadableLocation]:
     """Find the `cdkd-state-*` buckets that no scan covers, using s3:ListAllMyBuckets.
 
     Args:
@@ -26,14 +26,14 @@ def find_unwatched_buckets(
         watched: Names of the configured state buckets.
 
     Yields:
-        One item per bucket, or a single UnreadableSource if ListBuckets fails.
+        One item per bucket, or a single UnreadableLocation if ListBuckets fails.
     """
     account = clients.account_id
     try:
         names = [bucket["Name"] for bucket in clients.retrying_client("s3").list_buckets()["Buckets"]]
     except (BotoCoreError, ClientError) as error:
-        yield UnreadableSource(
-            source=f"the list of buckets of account {account}", reason=format_aws_error(error)
+        yield UnreadableLocation(
+            location=f"the list of buckets of account {account}", reason=format_aws_error(error)
         )
         return
     for name in names:
@@ -43,7 +43,7 @@ def find_unwatched_buckets(
 
 def find_unwatched_accounts(
     clients: Clients, watched: Collection[str]
-) -> Iterator[UnwatchedItem | UnreadableSource]:
+) -> Iterator[UnwatchedItem | UnreadableLocation]:
     """Find the active accounts that no scan covers, using organizations:ListAccounts.
 
     Args:
@@ -51,13 +51,15 @@ def find_unwatched_accounts(
         watched: Ids of the configured accounts.
 
     Yields:
-        One item per account, or a single UnreadableSource if the call fails. Nothing outside an organization.
+        One item per account, or one UnreadableLocation if the call fails. Nothing outside an organization.
     """
     try:
         accounts = list(iter_active_accounts(clients))
     except (BotoCoreError, ClientError) as error:
         if get_error_code(error) != "AWSOrganizationsNotInUseException":
-            yield UnreadableSource(source="the accounts of the organization", reason=format_aws_error(error))
+            yield UnreadableLocation(
+                location="the accounts of the organization", reason=format_aws_error(error)
+            )
         return
     for account in accounts:
         if account["Id"] not in watched:

@@ -57,17 +57,17 @@ def check_directly_declared(record: ResourceState, item: KeepCandidate) -> None:
         raise Refusal(f"Declaring {name} removes its default elements", "Declare all that you need by hand")
 
     rules = get_type_rules(record.resource_type)
-    sources = [rules.alternate_names.get(name), rules.substitutions.get(name)]
+    suppliers = [rules.alternate_names.get(name), rules.substitutions.get(name)]
     spec = get_declaration(record.resource_type)
     if spec and not is_declared:
         for expansion in spec.expansions:
             if name in expansion.targets:
-                sources += expansion.sources
+                suppliers += expansion.document_properties
 
-    for source in sources:
-        if source and record.properties.get(source):
+    for supplier in suppliers:
+        if supplier and record.properties.get(supplier):
             raise Refusal(
-                f"The file defines the value through {source}", "Edit that property or its document"
+                f"The file defines the value through {supplier}", "Edit that property or its document"
             )
 
 

@@ -43,9 +43,9 @@ def _check_already_present(identifiers: Iterable[Identifier], replaced_texts: Co
     for identifier in identifiers:
         if identifier.has_declared_name or identifier.is_in(replaced_texts):
             continue  # The file had this name before the patch.
-        source = ", ".join(list_inputs(identifier.expression))
+        inputs = ", ".join(list_inputs(identifier.expression))
         raise Refusal(
-            f"Other stacks of this file would get this stack's value of {source}. "
+            f"Other stacks of this file would get this stack's value of {inputs}. "
             "A reference to it would be ambiguous, circular or not valid in every stack",
             "Write the expression by hand",
         )

@@ -15,7 +15,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.patching.lost_references import check_keeps_references
-from driftwarden.keep.stack_names.identifiers import AWS_TERMS, Identifier, IdentifierSource
+from driftwarden.keep.stack_names.identifiers import AWS_TERMS, Identifier, IdentifierKind
 from driftwarden.keep.stack_names.stack_identifiers import StackIdentifiers
 from driftwarden.keep.template.draft import TemplateDraft
 from driftwarden.keep.template.expression_inputs import list_inputs, list_lookup_calls
@@ -81,7 +81,7 @@ class ReferenceBuilder:
     def _choose_identifiers(self, text: str, old_expression: Any) -> dict[str, Identifier]:
         """Return the identifier to write for each part of a text.
 
-        Of several with the same text, the first `IdentifierSource` wins: a `Ref` before a parameter.
+        Of several with the same text, the first `IdentifierKind` wins: a `Ref` before a parameter.
         """
         chosen = {}
         found = [item for item in self._identifiers.find(text) if item.is_distinctive]
@@ -89,7 +89,7 @@ class ReferenceBuilder:
             usable = [item for item in candidates if self._is_usable(item)]
             best = min(usable, key=lambda item: item.origin, default=candidates[0])
             # What the file hard-codes, such as the region of a certificate, is the same in every stack.
-            if best.origin in (IdentifierSource.LOCATION, IdentifierSource.INPUT) and best.is_in(
+            if best.origin in (IdentifierKind.LOCATION, IdentifierKind.INPUT) and best.is_in(
                 iter_strings(old_expression)
             ):
                 continue
@@ -114,7 +114,7 @@ class ReferenceBuilder:
         for expression in expressions:
             text = self._draft.evaluator.evaluate(expression)
             if isinstance(text, str) and re.search(r"\w", text) and not is_hidden(text):
-                yield Identifier(text, expression, IdentifierSource.INPUT)
+                yield Identifier(text, expression, IdentifierKind.INPUT)
 
     def _is_usable(self, item: Identifier) -> bool:
         """Return whether this resource can use an identifier's expression in every stack of the file."""

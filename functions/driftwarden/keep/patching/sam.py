@@ -29,7 +29,7 @@ _RENAMED: Final = {
 """SAM's names for the properties of generated resources, where they differ."""
 
 
-class SamSource:
+class SamConverter:
     """Converts a change of a generated resource to changes of the SAM resource that generates it.
 
     A property has the same name in both, unless `_to_sam_property` knows another. The checks of a patch

@@ -38,7 +38,7 @@ A resource may reuse a conditional expression only if it has the same condition,
 """
 
 
-class IdentifierSource(IntEnum):
+class IdentifierKind(IntEnum):
     """Where a value comes from. If two origins have the same value, the one listed first is written."""
 
     LOCATION = auto()
@@ -64,7 +64,7 @@ class Identifier:
 
     text: str
     expression: Any
-    origin: IdentifierSource
+    origin: IdentifierKind
     is_distinctive: bool = True
     condition: str | None = None
     has_declared_name: bool = False

@@ -20,7 +20,7 @@ from driftwarden.keep.stack_names.identifiers import (
     DISTINCTIVE,
     UNKNOWN_CONDITION,
     Identifier,
-    IdentifierSource,
+    IdentifierKind,
 )
 from driftwarden.keep.stack_names.second_stack import GENERIC_VALUE, create_second_stack
 from driftwarden.keep.template.draft import TemplateDraft
@@ -53,7 +53,7 @@ class StackIdentifiers:
         self._inputs_and_refs = [*_iter_location_identifiers(draft), *_iter_input_identifiers(draft)]
         for record in self._records:
             self._inputs_and_refs += self._iter_ids(
-                record, [{"Ref": record.logical_id}], IdentifierSource.RESOURCE
+                record, [{"Ref": record.logical_id}], IdentifierKind.RESOURCE
             )
 
     def find(self, text: str) -> list[Identifier]:
@@ -79,7 +79,7 @@ class StackIdentifiers:
         for record in self._records:
             names = _list_attribute_names(record, file_inputs)
             expressions = [{"Fn::GetAtt": [record.logical_id, name]} for name in names]
-            found += self._iter_ids(record, expressions, IdentifierSource.ATTRIBUTE)
+            found += self._iter_ids(record, expressions, IdentifierKind.ATTRIBUTE)
 
         with suppress(
             ValueUnavailable
@@ -89,12 +89,12 @@ class StackIdentifiers:
                     # A new import could fail in another stack, so it is recognized, but never written.
                     expression = {"Fn::ImportValue": name}
                     found.append(
-                        Identifier(text, expression, IdentifierSource.ATTRIBUTE, condition=UNKNOWN_CONDITION)
+                        Identifier(text, expression, IdentifierKind.ATTRIBUTE, condition=UNKNOWN_CONDITION)
                     )
         return found
 
     def _iter_ids(
-        self, record: ResourceState, expressions: Iterable[Any], origin: IdentifierSource
+        self, record: ResourceState, expressions: Iterable[Any], origin: IdentifierKind
     ) -> Iterator[Identifier]:
         """Yield the distinctive values of expressions that refer to one resource."""
         condition = self.draft.template.resources.get(record.logical_id, {}).get("Condition")
@@ -130,13 +130,13 @@ def _iter_location_identifiers(draft: TemplateDraft) -> Iterator[Identifier]:
     """Yield the account, the region, the stack's ARN and the region's availability zones."""
     evaluate = draft.evaluator.evaluate
     for name in ("AWS::AccountId", "AWS::Region", "AWS::StackId"):
-        yield Identifier(evaluate({"Ref": name}), {"Ref": name}, IdentifierSource.LOCATION)
+        yield Identifier(evaluate({"Ref": name}), {"Ref": name}, IdentifierKind.LOCATION)
 
     region = evaluate({"Ref": "AWS::Region"})
     # A zone is not distinctive, so its expression is never written. A patch that adds one is refused.
     for letter in "abcdef":
         yield Identifier(
-            region + letter, {"Ref": "AWS::Region"}, IdentifierSource.LOCATION, is_distinctive=False
+            region + letter, {"Ref": "AWS::Region"}, IdentifierKind.LOCATION, is_distinctive=False
         )
 
 
@@ -159,7 +159,7 @@ def _iter_input_identifiers(draft: TemplateDraft) -> Iterator[Identifier]:
             yield Identifier(
                 text,
                 expression,
-                IdentifierSource.INPUT,
+                IdentifierKind.INPUT,
                 is_distinctive=is_whole_value and _is_distinctive(text, expression, source.parameters),
                 condition=condition,
                 value_in_other_stack=str(value_in_other_stack),

@@ -172,9 +172,9 @@ def _skip(pattern: re.Pattern[str], text: str, position: int) -> int:
 
 
 def _find_member(node: Node, key: str | int) -> Node | None:
-    for source in _iter_merged_maps(node):
-        if key in source.members:
-            return source.members[key]
+    for merged_map in _iter_merged_maps(node):
+        if key in merged_map.members:
+            return merged_map.members[key]
     return None
 
 
@@ -185,9 +185,9 @@ def _iter_merged_maps(node: Node) -> Iterator[Node]:
     if merged is None:
         return
 
-    sources = [merged]
+    maps = [merged]
     is_list = 0 in merged.members
     if is_list:
-        sources = list(merged.members.values())
-    for source in sources:
-        yield from _iter_merged_maps(source.alias_of or source)
+        maps = list(merged.members.values())
+    for merged_map in maps:
+        yield from _iter_merged_maps(merged_map.alias_of or merged_map)

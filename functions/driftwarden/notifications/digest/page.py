@@ -53,7 +53,7 @@ def render_digest_page(
 
     Args:
         message: The lines and problems that are due.
-        digest: Their source, which also knows the present state of their findings.
+        digest: The digest that has them, which also knows the present state of their findings.
         day: The digest's day, as `YYYY-MM-DD`.
         get_url: Converts a key of the reports bucket to a link.
     """

@@ -32,12 +32,12 @@ def list_default_types() -> tuple[str, ...]:
     return tuple(names)
 
 
-def list_s3_sources(resource_type: str) -> list[str]:
+def list_s3_properties(resource_type: str) -> list[str]:
     """Return the properties of a type that locate a definition in S3. Reading it needs `ASSET_READS`."""
     spec = get_declaration(resource_type)
     if spec is None:
         return []
-    return [name for item in spec.expansions for name in item.s3_sources]
+    return [name for item in spec.expansions for name in item.s3_properties]
 
 
 def list_read_actions(resource_types: Iterable[str]) -> tuple[str, ...]:

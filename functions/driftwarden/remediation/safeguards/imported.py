@@ -47,10 +47,10 @@ def find_import_refusal(
     try:
         if not origins or not grants(write):
             return ""
-        for source, path in origins:
-            if not _was_deployed(scanner, source, path, write.live):
+        for imported, path in origins:
+            if not _was_deployed(scanner, imported, path, write.live):
                 return _REFUSAL.format(
-                    f"CloudFormation imported {source.logical_id}, and its events show no later update of "
+                    f"CloudFormation imported {imported.logical_id}, and its events show no later update of "
                     f"this value of {path[0]}"
                 )
     except StateError as error:

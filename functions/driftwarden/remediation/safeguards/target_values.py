@@ -30,8 +30,8 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:
     """Return a difference with the value to write as `expected`. Check it with `find_snapshot_refusal`.
 
-    Its `expected_from` is NONE for an initial value that no snapshot confirms. A change that only the snapshot shows
-    becomes revertible if the value may be written.
+    Its `expected_from` is NONE for an initial value that no snapshot confirms. A change that only the
+    snapshot shows becomes revertible if the value may be written.
     """
     if item.kind is not Kind.UNDECLARED or result.live is None:
         return item

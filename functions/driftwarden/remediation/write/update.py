@@ -87,7 +87,7 @@ class UpdateContext:
 
         The main call of `spec` is sent on first use.
         """
-        source = self.read_context
+        own = self.read_context
         other = copy.copy(self)
         service_id = self.fill(spec.update_handler.service_id)
         record = self.record
@@ -95,8 +95,8 @@ class UpdateContext:
             record = replace(record, physical_id=service_id)
 
         other.spec = spec
-        other.read_context = ReadContext(spec, record, source.access, source.siblings, source.properties)
-        other.read_context.prefetch_cache = source.prefetch_cache
+        other.read_context = ReadContext(spec, record, own.access, own.siblings, own.properties)
+        other.read_context.prefetch_cache = own.prefetch_cache
         other.id = other.read_context.id
         other.id_parts = other.read_context.id_parts
         other._declared_operations = _index_operations(spec)

@@ -1,10 +1,10 @@
 """Comparison rules for AWS::AmazonMQ resources."""
 
 from driftwarden.resources.spec.controllers import accept_if
+from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.versions import is_automatic_upgrade

@@ -98,8 +98,8 @@ def match_resource_id(kind: str, name: str) -> Callable[[ResourceState, str], bo
 def _is_declared_action(action: Child, read: ChildRead) -> bool:
     known = [
         item
-        for source in (read.properties, read.record.baseline)
-        for item in list_or_empty(source.get("ScheduledActions"))
+        for properties in (read.properties, read.record.baseline)
+        for item in list_or_empty(properties.get("ScheduledActions"))
     ]
     return any(item.get("ScheduledActionName") == action["ScheduledActionName"] for item in known)
 

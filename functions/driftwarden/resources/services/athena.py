@@ -2,8 +2,8 @@
 
 from typing import Final
 
+from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 
 _UPDATES: Final = ("WorkGroupConfigurationUpdates",)

@@ -7,10 +7,10 @@ from typing import Any
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

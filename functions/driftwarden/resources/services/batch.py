@@ -2,9 +2,9 @@
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.siblings import scaled_between
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
 
 COMPUTE_ENVIRONMENT = ResourceType(

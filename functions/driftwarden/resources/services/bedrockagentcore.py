@@ -9,10 +9,10 @@ from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.attached_policies import build_optional_policy
 from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType
 from driftwarden.resources.spec.converters import capitalize_keys, map_items, tag_map
+from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import WatchedField, watch_additions

@@ -1,7 +1,7 @@
 """Amazon Q Developer in chat applications, formerly AWS Chatbot."""
 
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
 
 _GUARDRAILS = Prop(initial_value=["arn:aws:iam::aws:policy/AdministratorAccess"], evidence=RECORDED)

@@ -11,12 +11,12 @@ from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, mutually_exclusive, only_with
+from driftwarden.resources.spec.evidence import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
-from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes

@@ -10,17 +10,17 @@ from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.dependencies import Dependency, excluded_by, get_number, mutually_exclusive
-from driftwarden.resources.spec.logged_values import build_switch
-from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
-from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     CDKD_READER,
     ERROR_MESSAGE,
     LIVE_REVERT,
     TEMPLATE_REFERENCE,
     TERRAFORM,
 )
+from driftwarden.resources.spec.logged_values import build_switch
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

@@ -1,7 +1,7 @@
 """AWS CodeArtifact."""
 
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
 
 DOMAIN = ResourceType(

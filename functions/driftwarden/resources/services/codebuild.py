@@ -20,17 +20,17 @@ from driftwarden.resources.spec.converters import (
     to_request_value,
 )
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.iam_actions import VPC_LOOKUPS
-from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     RECORDED,
     TEMPLATE_REFERENCE,
     TERRAFORM,
     UNDOCUMENTED,
 )
+from driftwarden.resources.spec.iam_actions import VPC_LOOKUPS
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField, watch_elements

@@ -7,10 +7,10 @@ from typing import Any
 
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.evidence import LIVE_REVERT, TERRAFORM
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import LIVE_REVERT, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, find_objects
 

@@ -1,8 +1,8 @@
 """Amazon Connect."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.evidence import TERRAFORM
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 
 _FLOW = {"Content": Prop(kind=ComparisonKind.JSON, evidence=TERRAFORM)}

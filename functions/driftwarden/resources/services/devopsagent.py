@@ -1,7 +1,7 @@
 """AWS DevOps Agent."""
 
+from driftwarden.resources.spec.evidence import SCHEMA_DEFAULT
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import SCHEMA_DEFAULT
 from driftwarden.resources.spec.types import ResourceType
 
 TRIGGER = ResourceType(

@@ -5,10 +5,10 @@ from __future__ import annotations
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import drop_empty_result, tag_list
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import read_only_if
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import WatchedField

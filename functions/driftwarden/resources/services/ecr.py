@@ -11,12 +11,12 @@ from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.evidence import ERROR_MESSAGE, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty

@@ -20,10 +20,10 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty

@@ -22,10 +22,10 @@ from driftwarden.resources.spec.children import (
     list_call,
 )
 from driftwarden.resources.spec.converters import pick
+from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty, scaled_between
-from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.value_pairs import pair_sets

@@ -7,9 +7,9 @@ from typing import Any
 
 from driftwarden.core.model import UNKNOWN, ResourceState
 from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty, refers_to
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 
 

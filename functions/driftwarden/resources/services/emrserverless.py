@@ -1,8 +1,8 @@
 """Amazon EMR Serverless."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 
 _QUANTITY = Prop(kind=ComparisonKind.UNITS, evidence=SCHEMA_DESCRIPTION)

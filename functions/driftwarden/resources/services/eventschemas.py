@@ -1,8 +1,8 @@
 """The schema registry of Amazon EventBridge."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.evidence import TERRAFORM
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 
 SCHEMA = ResourceType(

@@ -1,7 +1,7 @@
 """AWS Global Accelerator."""
 
+from driftwarden.resources.spec.evidence import SCHEMA_DEFAULT
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.sources import SCHEMA_DEFAULT
 from driftwarden.resources.spec.types import ResourceType
 
 ENDPOINT_GROUP = ResourceType(

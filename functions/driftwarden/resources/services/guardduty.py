@@ -17,10 +17,10 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_new_options
+from driftwarden.resources.spec.evidence import LIVE_REVERT, UNDOCUMENTED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import LIVE_REVERT, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields

@@ -1,7 +1,7 @@
 """Amazon Inspector."""
 
+from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 
 CONNECTOR = ResourceType(

@@ -11,11 +11,11 @@ from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import tag_list, tag_map, wrap_in
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, list_or_empty
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is

@@ -21,12 +21,12 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import WatchedField, watch_additions

@@ -2,10 +2,10 @@
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.evidence import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.types import ResourceType
 
 CERTIFICATE = ResourceType(

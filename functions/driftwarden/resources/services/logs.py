@@ -19,11 +19,11 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency
+from driftwarden.resources.spec.evidence import ERROR_MESSAGE, LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import ERROR_MESSAGE, LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

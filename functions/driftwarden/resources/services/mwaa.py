@@ -1,7 +1,7 @@
 """Comparison rules for AWS::MWAA resources."""
 
+from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 
 _OPTIONAL = Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION)

@@ -3,8 +3,8 @@
 from typing import Final
 
 from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.evidence import TERRAFORM
 from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop
-from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 
 _STATELESS: Final = "RuleGroup.RulesSource.StatelessRulesAndCustomActions"

@@ -7,11 +7,11 @@ from typing import Any
 from driftwarden.core.model import UNKNOWN, Properties
 from driftwarden.core.property_paths import iter_fields
 from driftwarden.resources.spec.converters import json_document
+from driftwarden.resources.spec.evidence import CDKD_PROVIDER, LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
-from driftwarden.resources.spec.sources import CDKD_PROVIDER, LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields

@@ -1,9 +1,9 @@
 """Amazon EventBridge Pipes."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.supplement import build_object_reader
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType

@@ -3,10 +3,10 @@
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_new_options
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DEFAULT
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DEFAULT
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 

@@ -2,10 +2,10 @@
 
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 
 MODEL = ResourceType(

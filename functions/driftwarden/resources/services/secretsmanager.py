@@ -12,13 +12,13 @@ from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import Child, DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.evidence import RECORDED, TERRAFORM
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, removes_keyed_elements

@@ -1,8 +1,8 @@
 """AWS Security Hub."""
 
 from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
 
 HUB = ResourceType(

@@ -11,6 +11,7 @@ from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency, is_set, only_with
+from driftwarden.resources.spec.evidence import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.policy_targets import (
     EMPTY_POLICY,
@@ -22,7 +23,6 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import ResourceDeletedError
-from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, decreases

@@ -15,11 +15,11 @@ from driftwarden.resources.spec.children import Child, ChildCollection, ChildRea
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import json_document, tag_map
+from driftwarden.resources.spec.evidence import BUG_REPORT
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
-from driftwarden.resources.spec.sources import BUG_REPORT
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes

@@ -8,6 +8,7 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import Converter, json_document, map_items, pick, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.evidence import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
@@ -16,7 +17,6 @@ from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

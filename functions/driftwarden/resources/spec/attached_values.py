@@ -57,14 +57,14 @@ def names_resource(reference: str, record: ResourceState) -> bool:
     return parse_resource_name(reference) in names
 
 
-def build_web_acl_field(source: str) -> WatchedField:
+def build_web_acl_field(read_from: str) -> WatchedField:
     """Declare the ARN of the web ACL that protects a resource.
 
     The names of Firewall Manager's web ACLs start with `FMManagedWebACL` (AWS WAF Developer Guide, "Web ACL
     management for AWS WAF policies").
     """
     return WatchedField(
-        source,
+        read_from,
         empty="",
         owned_by=combine_owners(
             attached_by("AWS::WAFv2::WebACLAssociation", "ResourceArn"),

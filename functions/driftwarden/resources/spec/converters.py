@@ -156,7 +156,7 @@ def drop_empty_result(convert: ConvertFunction) -> ConvertFunction:
 
 
 class _Field(NamedTuple):
-    """The source of one property in a `pick` converter."""
+    """Where one property comes from in a `pick` converter."""
 
     api_name: str
     convert: ConvertFunction | None = None
@@ -178,11 +178,11 @@ def pick(*names: str, **renamed: str | tuple[str, ConvertFunction]) -> ConvertFu
         **renamed: `Property="ApiField"` or `Property=("ApiField", convert)`.
     """
     fields = {name: _Field(name) for name in names}
-    for name, source in renamed.items():
-        if isinstance(source, str):
-            fields[name] = _Field(source)
+    for name, given in renamed.items():
+        if isinstance(given, str):
+            fields[name] = _Field(given)
         else:
-            fields[name] = _Field(*source)
+            fields[name] = _Field(*given)
 
     def read(value: Mapping[str, Any]) -> dict[str, Any]:
         result = {}

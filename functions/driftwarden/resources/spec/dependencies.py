@@ -29,7 +29,7 @@ class Dependency:
         value: The new value, or a function of the properties that returns it. ABSENT removes the fields by
             leaving them out of the request. UNKNOWN means that AWS chooses the value.
         is_automatic: Whether AWS sets `value` itself, so that it is not sent.
-        evidence: Source of the rule (see `sources.py`).
+        evidence: Source of the rule (see `evidence.py`).
     """
 
     paths: tuple[str, ...]

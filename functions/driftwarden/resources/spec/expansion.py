@@ -22,16 +22,16 @@ if TYPE_CHECKING:
 
 
 class ExpansionInput(Protocol):
-    """The resource that is being expanded. `source` names the property that holds or locates the input."""
+    """The resource that is being expanded. `document_property` holds or locates the input."""
 
     record: ResourceState
-    source: str
+    document_property: str
     region: str
     account: str
     stack: SiblingLookup
 
     def read_text(self) -> str:
-        """Return the S3 object that `source` locates. Raises ValueUnavailable."""
+        """Return the S3 object that `document_property` locates. Raises ValueUnavailable."""
 
     def read_document(self) -> Mapping[str, Any]:
         """Return the inline or S3 document, parsed as JSON or YAML. Raises ValueUnavailable."""
@@ -69,8 +69,8 @@ class Expansion:
     """Replaces input properties with the values that they define.
 
     Attributes:
-        sources: The alternative properties that hold or locate the input. A name that ends with `S3Location`
-            locates an object.
+        document_properties: The alternative properties that hold or locate the input. A name that ends
+            with `S3Location` locates an object.
         options: Further properties that `expand` consumes.
         expand: Returns properties and children. A part that cannot be determined is an unknown value.
             Raises ValueUnavailable if that applies to all of them.
@@ -79,7 +79,7 @@ class Expansion:
         collections: The child collections whose additions cannot be recognized if `expand` fails.
     """
 
-    sources: tuple[str, ...]
+    document_properties: tuple[str, ...]
     options: tuple[str, ...] = ()
     expand: Callable[[ExpansionInput], Properties]
     targets: tuple[str, ...] = ()
@@ -89,12 +89,12 @@ class Expansion:
     @property
     def inputs(self) -> tuple[str, ...]:
         """The properties that the expansion replaces."""
-        return (*self.sources, *self.options)
+        return (*self.document_properties, *self.options)
 
     @property
-    def s3_sources(self) -> tuple[str, ...]:
-        """The sources that locate an S3 object."""
-        return tuple(name for name in self.sources if name.endswith("S3Location"))
+    def s3_properties(self) -> tuple[str, ...]:
+        """The `document_properties` that locate an S3 object."""
+        return tuple(name for name in self.document_properties if name.endswith("S3Location"))
 
 
 def is_defined_in(name: str, identify: Callable[[Child], str]) -> Callable[[Child, ChildRead], bool]:
@@ -105,12 +105,12 @@ def is_defined_in(name: str, identify: Callable[[Child], str]) -> Callable[[Chil
 def expand_s3_object(target: str, *, is_document: bool = False) -> Expansion:
     """Declare that `<target>S3Location` locates the text, or the JSON or YAML document, of `target`."""
 
-    def expand(source: ExpansionInput) -> Properties:
+    def expand(given: ExpansionInput) -> Properties:
         if is_document:
-            return {target: source.read_document()}
-        return {target: source.read_text()}
+            return {target: given.read_document()}
+        return {target: given.read_text()}
 
-    return Expansion(sources=(f"{target}S3Location",), expand=expand, targets=(target,))
+    return Expansion(document_properties=(f"{target}S3Location",), expand=expand, targets=(target,))
 
 
 def parse_s3_location(location: Any) -> dict[str, str]:

@@ -52,14 +52,14 @@ class OpenApiDefinition:
         security_schemes: By name, from where OpenAPI 2 or 3 has them.
     """
 
-    def __init__(self, source: ExpansionInput) -> None:
+    def __init__(self, given: ExpansionInput) -> None:
         self._remaining_characters = _MAX_SHARED_CHARACTERS
         self._variables = {
-            "${AWS::AccountId}": source.account,
-            "${AWS::Partition}": get_partition(source.region),
-            "${AWS::Region}": source.region,
+            "${AWS::AccountId}": given.account,
+            "${AWS::Partition}": get_partition(given.region),
+            "${AWS::Region}": given.region,
         }
-        self.root = as_map(self._substitute_variables(source.read_document()))
+        self.root = as_map(self._substitute_variables(given.read_document()))
         self.security_schemes = {
             **as_map(self.root.get("securityDefinitions")),
             **as_map(as_map(self.root.get("components")).get("securitySchemes")),
@@ -166,11 +166,11 @@ def find_skipped_extensions(fields: Properties, *, compared: Collection[str]) ->
     return {name for name in extensions if name.removeprefix(EXTENSION_PREFIX) not in compared}
 
 
-def report_skipped_parts(source: ExpansionInput, skipped: Collection[str]) -> None:
+def report_skipped_parts(given: ExpansionInput, skipped: Collection[str]) -> None:
     """Report the parts that API Gateway imports but a scan does not compare."""
     if skipped:
         names = shorten(", ".join(sorted(skipped)), _MAX_REASON_LENGTH)
-        source.add_gap((source.source,), f"these parts are not compared: {names}")
+        given.add_gap((given.document_property,), f"these parts are not compared: {names}")
 
 
 def select_undeclared(defined: Properties, declared: Properties) -> dict[str, Any]:

@@ -31,10 +31,10 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
 from driftwarden.resources.spec.controllers import ControlledValue, Controller
+from driftwarden.resources.spec.evidence import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import ErrorField
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
-from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.resources.spec.writes import (
     AnyWrite,
@@ -125,7 +125,7 @@ class Prop:
             properties are refused automatically.
 
     Documentation:
-        evidence: Source of the facts that no schema states (see `sources.py`). Not needed for an `empty`
+        evidence: Source of the facts that no schema states (see `evidence.py`). Not needed for an `empty`
             value that a cdkd recording confirms.
     """
 

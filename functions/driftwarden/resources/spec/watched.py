@@ -29,7 +29,7 @@ class WatchedField:
     """A response field that is compared with the snapshot.
 
     Attributes:
-        source: Its response path, or a function of the read context. The order of a list is ignored.
+        read_from: Its response path, or a function of the read context. The order of a list is ignored.
         empty: The value if the response omits the field. Without one, an omitted field is not compared.
         safe: Values that become the expected one without a finding, so that leaving them is one. Each is
             safer than those before it. `[]` stands for the removal of any element.
@@ -41,7 +41,7 @@ class WatchedField:
         is_used_by_deploys: Whether CloudFormation changes the field while it updates the resource.
     """
 
-    source: str | Callable[[ResourceRead], Any]
+    read_from: str | Callable[[ResourceRead], Any]
     _: KW_ONLY
     empty: Any = ABSENT
     safe: tuple[Any, ...] = ()
@@ -59,10 +59,10 @@ class WatchedField:
 
     def read(self, context: ResourceRead) -> Any:
         """Return the live value, or ABSENT. A list is sorted. Raises ReadError if its call was denied."""
-        if callable(self.source):
-            value = self.source(context)
+        if callable(self.read_from):
+            value = self.read_from(context)
         else:
-            value = context.get(self.source)
+            value = context.get(self.read_from)
         if value in (ABSENT, ""):
             return self.empty
         if value is UNKNOWN:

@@ -92,9 +92,9 @@ class StackEvaluator:
             find_author=find_author,
         )
         self._rater = DifferenceRater(scanner)
-        self._rules_source = ""
+        self._rule_file = ""
         if rules:
-            self._rules_source = rules[0].source
+            self._rule_file = rules[0].location
 
     def evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
         """Return the result with rated differences, their findings and the resource's final outcome."""
@@ -109,7 +109,7 @@ class StackEvaluator:
         """Yield the stack's warnings for evaluated results."""
         yield from _iter_tool_warnings(self._scanner.state, results)
         yield from self._rules.warnings
-        yield from _iter_file_warnings(self._scanner, self._rules_source, results)
+        yield from _iter_file_warnings(self._scanner, self._rule_file, results)
         yield from _iter_ownership_warnings(results)
 
     def _evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
@@ -279,8 +279,8 @@ def _get_placeholder_value(record: ResourceState, name: str) -> object:
             path.append(int(part))
         else:
             path.append(part)
-    sources = {"id": record.physical_id.split("|"), "props": record.properties}
-    return get_nested_value(sources, tuple(path))
+    values = {"id": record.physical_id.split("|"), "props": record.properties}
+    return get_nested_value(values, tuple(path))
 
 
 def _build_generic_page(record: ResourceState) -> str:
@@ -305,7 +305,7 @@ def _iter_tool_warnings(state: StackState, results: Sequence[ResourceScanResult]
 
 
 def _iter_file_warnings(
-    scanner: ResourceScanner, rules_source: str, results: Sequence[ResourceScanResult]
+    scanner: ResourceScanner, rule_file: str, results: Sequence[ResourceScanResult]
 ) -> Iterator[str]:
     """Name the files in S3 whose rules or acceptances applied.
 
@@ -316,8 +316,8 @@ def _iter_file_warnings(
     if any(gap.acknowledged_by for result in results for gap in result.resource.gaps):
         kinds.add(SuppressionKind.RULE)
     is_rerated = any(finding.severity.built_in_level or scanner.trusted_accounts for finding in findings)
-    if rules_source.startswith("s3://") and (SuppressionKind.RULE in kinds or is_rerated):
-        yield f"findings are ignored or rated by the rules in {rules_source}"
+    if rule_file.startswith("s3://") and (SuppressionKind.RULE in kinds or is_rerated):
+        yield f"findings are ignored or rated by the rules in {rule_file}"
     uri = scanner.state.acceptances_uri
     if uri and SuppressionKind.ACCEPTANCE in kinds:
         yield f"findings are hidden by the accepted values in {uri}"

@@ -78,12 +78,12 @@ class BatchRequest:
             # The response has no list of items, so all of it applies to every resource.
             yield from ((name, page) for name in self.targets)
             return
-        name_source = self.batch.item_name
+        item_name = self.batch.item_name
         for item in get_path(page, self.batch.items_path):
-            if callable(name_source):
-                yield name_source(item), item
+            if callable(item_name):
+                yield item_name(item), item
             else:
-                yield get_path(item, name_source), item
+                yield get_path(item, item_name), item
 
     @property
     def _page_limit(self) -> int | None:

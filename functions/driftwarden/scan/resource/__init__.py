@@ -10,7 +10,7 @@
 5. Find the children that no stack declares (`children.py`, `additions.py`).
 
 `jobs.py` does that for many resources at once. Later steps of a scan use the other modules: `code.py` checks
-the code of functions, `secret_sources.py` and `unread_secrets.py` find more to mask, `rating.py` gives a
+the code of functions, `secret_holders.py` and `unread_secrets.py` find more to mask, `rating.py` gives a
 difference its severity, `watched.py` reads the fields that only a snapshot compares, and `hashing.py`
 makes values safe to store.
 """

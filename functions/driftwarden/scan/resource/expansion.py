@@ -4,7 +4,7 @@ For example, a state machine's `DefinitionS3Location` names an S3 object. AWS re
 the scan downloads the object, and compares as if the template had contained its text.
 
 Terms:
-    inputs: The properties that are replaced: the `source` that holds or locates the definition, and options.
+    inputs: The properties that are replaced: the one that holds or locates the definition, and options.
     targets: The properties that the definition can set.
     children: The other things that it creates, such as the routes of an API.
 """
@@ -50,9 +50,9 @@ def expand_record(
 
     gaps = []
     for expansion in spec.expansions:
-        declared_sources = [name for name in expansion.sources if record.properties.get(name)]
-        if declared_sources:
-            expander = _Expander(expansion, declared_sources[0], record, context, download)
+        declared = [name for name in expansion.document_properties if record.properties.get(name)]
+        if declared:
+            expander = _Expander(expansion, declared[0], record, context, download)
             record = expander.run()
             gaps += expander.gaps
     return record, tuple(gaps)
@@ -64,13 +64,13 @@ class _Expander:
     def __init__(
         self,
         expansion: Expansion,
-        source: str,
+        document_property: str,
         record: ResourceState,
         context: ComparisonContext,
         download: Downloader | None,
     ) -> None:
         self.record = record
-        self.source = source
+        self.document_property = document_property
         self.region = context.region
         self.account = context.account_id or ""
         self.stack: SiblingLookup = context
@@ -83,7 +83,7 @@ class _Expander:
         self.gaps.append(Gap(path=path, reason=reason))
 
     def read_text(self) -> str:
-        location = self.record.properties[self.source]
+        location = self.record.properties[self.document_property]
         if is_hidden(location):
             raise ValueUnavailable("it contains a reference, a secret or an unknown value")
         if self._download is None:
@@ -95,9 +95,9 @@ class _Expander:
     def read_document(self) -> Mapping[str, Any]:
         from driftwarden.state.template.parser import parse_document
 
-        is_inline = self.source not in self._expansion.s3_sources
+        is_inline = self.document_property not in self._expansion.s3_properties
         if is_inline:
-            value = self.record.properties[self.source]
+            value = self.record.properties[self.document_property]
         else:
             value = self.read_text()
 
@@ -149,7 +149,7 @@ class _Expander:
         )
 
     def _expand(self) -> Properties:
-        """Return the defined values. If the source is unavailable, record gaps and return unknown values."""
+        """Return the defined values. If the document is unavailable, add gaps and return unknown values."""
         expansion = self._expansion
         try:
             return expansion.expand(self)
@@ -160,8 +160,8 @@ class _Expander:
             is_fixable = error.fixable or any(value.fixable for value in self._unknown)
             fault = error.fault
 
-        self.gaps = [Gap(path=(self.source,), reason=reason, fixable=is_fixable, fault=fault)]
-        cause = f"it depends on {self.source}"
+        self.gaps = [Gap(path=(self.document_property,), reason=reason, fixable=is_fixable, fault=fault)]
+        cause = f"it depends on {self.document_property}"
         for name in (*expansion.children, *expansion.collections):
             self.add_gap((name,), cause)
         undeclared = (name for name in expansion.targets if name not in self.record.properties)

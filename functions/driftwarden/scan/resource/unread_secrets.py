@@ -31,7 +31,7 @@ def record_read(result: ResourceScanResult, state: StackState, redactor: Redacto
             write_only = list_unneeded_paths(declaration, NOT_READ_YET)
             paths += [path for path in declaration.no_echo_leaves if not is_within(path, write_only)]
     if any(_has_failed(result, path) for path in paths):
-        redactor.failed_sources.add((state.ref, record.logical_id))
+        redactor.failed_holders.add((state.ref, record.logical_id))
     elif paths and result.live is not None:
         mark_as_known(state.ref, record.logical_id, redactor)
 
@@ -46,12 +46,12 @@ def _has_failed(result: ResourceScanResult, path: Path) -> bool:
 
 def mark_as_known(stack: StackRef, logical_id: str, redactor: Redactor) -> None:
     """Note that the redactor has a resource's NoEcho values, or their hashes."""
-    redactor.searched_sources.add((stack, logical_id))
+    redactor.searched_holders.add((stack, logical_id))
 
 
 def mask_unread_secrets(state: StackState, results: Sequence[ResourceScanResult], redactor: Redactor) -> bool:
     """Mask the differing texts that could be a secret which was not read. Return whether there are any."""
-    unread = redactor.failed_sources - redactor.searched_sources
+    unread = redactor.failed_holders - redactor.searched_holders
     # Nested stacks pass secrets to each other.
     if not any(ref.root == state.ref.root for ref, _ in unread):
         results = [result for result in results if result.record.has_unknown_versions]

@@ -26,10 +26,10 @@ def find_unsettled(record: ResourceState, path: Path) -> set[str]:
     if not (record.unsettled and path):
         return set()
     name = str(path[0])
-    sources = {name, *get_aliases(record.resource_type, name)}
+    inputs = {name, *get_aliases(record.resource_type, name)}
     if spec := get_declaration(record.resource_type):
-        sources.update(spec.derived_from.get(name, ()))
-    return sources.intersection(record.unsettled)
+        inputs.update(spec.derived_from.get(name, ()))
+    return inputs.intersection(record.unsettled)
 
 
 def exclude_unsettled(result: ResourceScanResult, *, strict: bool) -> ResourceScanResult:

@@ -116,7 +116,7 @@ class WatchedValues:
 
     def _is_unmodeled(self, field: WatchedField) -> bool:
         """Return whether the installed botocore is too old to return a field."""
-        return isinstance(field.source, str) and is_unmodeled_path(self._read, field.source)
+        return isinstance(field.read_from, str) and is_unmodeled_path(self._read, field.read_from)
 
     def _is_explained(self, field: WatchedField, value: Any) -> bool:
         """Return whether AWS or a stack set a value or an element."""

@@ -29,7 +29,7 @@ from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.resource.secret_sources import read_relatives
+from driftwarden.scan.resource.secret_holders import read_relatives
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker

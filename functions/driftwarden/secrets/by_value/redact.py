@@ -53,8 +53,8 @@ class Redactor:
     are not searched for; `build_finding` masks those by path.
 
     Attributes:
-        searched_sources: What was already searched for secrets, so that nested stacks do not search it again.
-        failed_sources: The stack and logical id of each resource whose NoEcho values a read did not return.
+        searched_holders: What was already searched for secrets, so that nested stacks do not search it again.
+        failed_holders: The stack and logical id of each resource whose NoEcho values a read did not return.
     """
 
     def __init__(self) -> None:
@@ -124,8 +124,8 @@ class Redactor:
     def clear(self) -> None:
         """Discard all secrets and references, and rotate the fingerprint key."""
         with self._lock:
-            self.searched_sources: set[object] = set()
-            self.failed_sources: set[tuple[StackRef, str]] = set()
+            self.searched_holders: set[object] = set()
+            self.failed_holders: set[tuple[StackRef, str]] = set()
             self._added: set[tuple[str, str]] = set()
             self._known_values: set[str] = set()
             self._no_echo_values: set[str] = set()

@@ -35,8 +35,8 @@ def hash_declaration(record: ResourceState, path: Path) -> str:
     if declared is ABSENT and get_property(record.resource_type, path[:-1]).is_resource_tags:
         declared = record.stack_tags.get(str(path[-1]), ABSENT)
     if declared is ABSENT and spec:
-        sources = spec.derived_from.get(name, ())
-        declared = {key: record.properties[key] for key in sources if key in record.properties} or ABSENT
+        inputs = spec.derived_from.get(name, ())
+        declared = {key: record.properties[key] for key in inputs if key in record.properties} or ABSENT
     if declared is ABSENT:
         return ""
     return hash_value(declared)
@@ -60,7 +60,7 @@ def mask_declaration(record: ResourceState, name: str) -> Any:
     declared = record.properties.get(name, ABSENT)
     spec = get_declaration(record.resource_type)
     # Masking could hide a change to a property from which another derives, such as `Code`, so skip it.
-    if spec and any(name in sources for sources in spec.derived_from.values()):
+    if spec and any(name in inputs for inputs in spec.derived_from.values()):
         return declared
     return mask_credentials(declared, (name,), record.resource_type, lambda _: MASK)
 

@@ -53,8 +53,8 @@ _NOT_FOUND_CODES: Final = frozenset(
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class SecretSource:
-    """A secret version or parameter to fetch, by name or ARN. Several references can share one source."""
+class SecretLocation:
+    """A secret version or parameter to fetch, by name or ARN. Several references can share one location."""
 
     service: str
     region: str
@@ -69,15 +69,15 @@ class SecretSource:
 
     @property
     def batchable(self) -> bool:
-        """Whether the source selects no version. Batch responses do not reliably distinguish versions."""
+        """Whether the location selects no version. Batch responses do not reliably distinguish versions."""
         is_arn = self.name.startswith("arn:")
         if self.service == PARAMETER_STORE:
             colons_without_version = _ARN_COLONS if is_arn else 0
             return self.name.count(":") == colons_without_version
         return not self.version and not self.stage
 
-    def select_version(self, version: str) -> SecretSource:
-        """Return the source of one version: a secret's version id, or a parameter's version number."""
+    def select_version(self, version: str) -> SecretLocation:
+        """Return the location of one version: a secret's version id, or a parameter's version number."""
         if self.service == PARAMETER_STORE:
             return replace(self, name=f"{self.name}:{version}")
         return replace(self, version=version)
@@ -112,12 +112,12 @@ class UnresolvedReference:
 Resolution: TypeAlias = ResolvedReference | UnresolvedReference
 
 
-def group_into_batches(sources: Iterable[SecretSource]) -> Iterator[tuple[SecretSource, ...]]:
-    """Group sources into batches by service, region and identifier form (name or ARN).
+def group_into_batches(locations: Iterable[SecretLocation]) -> Iterator[tuple[SecretLocation, ...]]:
+    """Group locations into batches by service, region and identifier form (name or ARN).
 
     Names and ARNs are batched separately, because a secret in another account can have the same name.
     """
-    ordered = sorted(sources, key=_get_batch_key)
+    ordered = sorted(locations, key=_get_batch_key)
     for (service, _, _, batchable), members in groupby(ordered, key=_get_batch_key):
         group = list(members)
         size = 1
@@ -127,46 +127,46 @@ def group_into_batches(sources: Iterable[SecretSource]) -> Iterator[tuple[Secret
             yield tuple(group[start : start + size])
 
 
-def fetch_secrets(clients: Clients, group: tuple[SecretSource, ...]) -> dict[SecretSource, Resolution]:
-    """Fetch one batch from `group_into_batches` and return a result for every source.
+def fetch_secrets(clients: Clients, group: tuple[SecretLocation, ...]) -> dict[SecretLocation, Resolution]:
+    """Fetch one batch from `group_into_batches` and return a result for every location.
 
     Calls BatchGetSecretValue or GetParameters, then GetSecretValue or GetParameter for anything not returned.
-    A denied batch call or one bad source therefore does not fail the others. The reason of a failure
+    A denied batch call or one bad location therefore does not fail the others. The reason of a failure
     completes a sentence that starts with the reference.
     """
-    results: dict[SecretSource, Resolution] = {}
+    results: dict[SecretLocation, Resolution] = {}
     if len(group) > 1:
         results = _fetch_batch(clients, group)
 
-    remaining = [source for source in group if source not in results]
+    remaining = [location for location in group if location not in results]
     fetched = map_concurrently(partial(_fetch_one, clients), remaining, _MAX_WORKERS)
     return results | dict(zip(remaining, fetched, strict=True))
 
 
-def list_earlier_versions(clients: Clients, source: SecretSource) -> list[SecretSource]:
+def list_earlier_versions(clients: Clients, location: SecretLocation) -> list[SecretLocation]:
     """Return a secret's earlier versions, newest first, or only AWSPREVIOUS if listing fails."""
     try:
-        client = clients.retrying_client(source.service, source.region)
+        client = clients.retrying_client(location.service, location.region)
         response = client.list_secret_version_ids(
-            SecretId=source.name, IncludeDeprecated=True, MaxResults=_MAX_VERSIONS
+            SecretId=location.name, IncludeDeprecated=True, MaxResults=_MAX_VERSIONS
         )
         versions = response.get("Versions", [])
     except (BotoCoreError, ClientError):
-        return [replace(source, stage="AWSPREVIOUS")]
+        return [replace(location, stage="AWSPREVIOUS")]
     return [
-        replace(source, version=version["VersionId"])
+        replace(location, version=version["VersionId"])
         for version in sorted(versions, key=lambda version: str(version.get("CreatedDate")), reverse=True)
         if {"AWSCURRENT", "AWSPENDING"}.isdisjoint(version.get("VersionStages", ()))
     ]
 
 
-def _get_batch_key(source: SecretSource) -> tuple[str, str, bool, bool]:
-    return source.service, source.region, source.name.startswith("arn:"), source.batchable
+def _get_batch_key(location: SecretLocation) -> tuple[str, str, bool, bool]:
+    return location.service, location.region, location.name.startswith("arn:"), location.batchable
 
 
-def _fetch_batch(clients: Clients, group: tuple[SecretSource, ...]) -> dict[SecretSource, Resolution]:
+def _fetch_batch(clients: Clients, group: tuple[SecretLocation, ...]) -> dict[SecretLocation, Resolution]:
     first = group[0]
-    names = [source.name for source in group]
+    names = [location.name for location in group]
     try:
         client = clients.retrying_client(first.service, first.region)
         if first.service == SECRETS_MANAGER:
@@ -175,7 +175,7 @@ def _fetch_batch(clients: Clients, group: tuple[SecretSource, ...]) -> dict[Secr
             results = _batch_get_parameters(client, names)
     except (BotoCoreError, ClientError):
         return {}
-    return {source: results[source.name] for source in group if source.name in results}
+    return {location: results[location.name] for location in group if location.name in results}
 
 
 def _batch_get_secrets(client: Any, names: list[str]) -> dict[str, Resolution]:
@@ -209,34 +209,34 @@ def _get_name_field(names: list[str]) -> str:
     return "Name"
 
 
-def _fetch_one(clients: Clients, source: SecretSource) -> Resolution:
+def _fetch_one(clients: Clients, location: SecretLocation) -> Resolution:
     try:
-        client = clients.retrying_client(source.service, source.region)
-        if source.service == SECRETS_MANAGER:
-            return _get_secret(client, source)
-        return _get_parameter(client, source)
+        client = clients.retrying_client(location.service, location.region)
+        if location.service == SECRETS_MANAGER:
+            return _get_secret(client, location)
+        return _get_parameter(client, location)
     except ClientError as error:
-        log_failure(f"{source.service}:{error.operation_name}", error)
+        log_failure(f"{location.service}:{error.operation_name}", error)
         code = get_error_code(error)
-        reason = _describe_error(source, code, get_error_message(error))
+        reason = _describe_error(location, code, get_error_message(error))
         is_unavailable = code in ACCESS_DENIED_CODES or code in _NOT_FOUND_CODES
         return UnresolvedReference(
-            reason=reason, is_unavailable=is_unavailable, fault=find_fault(error, source.service)
+            reason=reason, is_unavailable=is_unavailable, fault=find_fault(error, location.service)
         )
     except BotoCoreError as error:
         return UnresolvedReference(
-            reason=f"could not be read in {source.region} ({type(error).__name__}): check network and "
+            reason=f"could not be read in {location.region} ({type(error).__name__}): check network and "
             "credentials, then scan again",
-            fault=find_fault(error, source.service),
+            fault=find_fault(error, location.service),
         )
 
 
-def _get_secret(client: Any, source: SecretSource) -> Resolution:
-    request = {"SecretId": source.name}
-    if source.stage:
-        request["VersionStage"] = source.stage
-    if source.version:
-        request["VersionId"] = source.version
+def _get_secret(client: Any, location: SecretLocation) -> Resolution:
+    request = {"SecretId": location.name}
+    if location.stage:
+        request["VersionStage"] = location.stage
+    if location.version:
+        request["VersionId"] = location.version
 
     response = client.get_secret_value(**request)
     if "SecretString" not in response:
@@ -244,8 +244,10 @@ def _get_secret(client: Any, source: SecretSource) -> Resolution:
     return ResolvedReference(text=response["SecretString"])
 
 
-def _get_parameter(client: Any, source: SecretSource) -> Resolution:
-    return _parse_parameter(client.get_parameter(Name=source.name, WithDecryption=True).get("Parameter", {}))
+def _get_parameter(client: Any, location: SecretLocation) -> Resolution:
+    return _parse_parameter(
+        client.get_parameter(Name=location.name, WithDecryption=True).get("Parameter", {})
+    )
 
 
 def _parse_parameter(parameter: dict[str, Any]) -> Resolution:
@@ -258,25 +260,25 @@ def _parse_parameter(parameter: dict[str, Any]) -> Resolution:
     )
 
 
-def _describe_error(source: SecretSource, code: str, message: str) -> str:
-    if source.service == SECRETS_MANAGER:
+def _describe_error(location: SecretLocation, code: str, message: str) -> str:
+    if location.service == SECRETS_MANAGER:
         kind = "secret"
         action = GET_SECRET
     else:
         kind = "parameter"
         action = GET_PARAMETER
 
-    detail = f"in {source.region} ({code or 'no error code'})"
+    detail = f"in {location.region} ({code or 'no error code'})"
     if code in ACCESS_DENIED_CODES:
         grant = f"grant {action} on the {kind}, and {DECRYPT} on its KMS key"
-        advice = describe_other_policy(message) or join_advice(grant, _advise(source, message))
+        advice = describe_other_policy(message) or join_advice(grant, _advise(location, message))
         return f"was denied {detail}: {advice}"
     if code in _NOT_FOUND_CODES:
         return f"refers to a {kind} or version that does not exist {detail}: restore it or fix the reference"
     return f"could not be read {detail}: scan again, or check {action} on the {kind}"
 
 
-def _advise(source: SecretSource, message: str) -> str:
+def _advise(location: SecretLocation, message: str) -> str:
     """Name the missing setting. An explicit deny means that a SecureString is not listed in `secrets`."""
     if re.search(r"kms:Decrypt|Access to KMS", message) and "explicit deny" not in message:
         return format_key_advice(find_denied_resource(message))
@@ -285,11 +287,11 @@ def _advise(source: SecretSource, message: str) -> str:
     account = "<account id>"
     if caller := _CALLER_ARN.search(message):
         partition, account = caller.groups()
-    prefix = f"arn:{partition}:{source.service}:{source.region}:{account}"
-    if source.name.startswith("arn:"):
-        arn = source.name
-    elif source.service == SECRETS_MANAGER:
-        arn = f"{prefix}:secret:{source.name}"
+    prefix = f"arn:{partition}:{location.service}:{location.region}:{account}"
+    if location.name.startswith("arn:"):
+        arn = location.name
+    elif location.service == SECRETS_MANAGER:
+        arn = f"{prefix}:secret:{location.name}"
     else:
-        arn = f"{prefix}:parameter/{source.name.lstrip('/').partition(':')[0]}"
+        arn = f"{prefix}:parameter/{location.name.lstrip('/').partition(':')[0]}"
     return format_config_advice("secrets", [arn])

@@ -16,7 +16,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import NotComparedCause, Properties, ResourceState, StackState
 from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.secrets.resolve.fetch import (
-    SecretSource,
+    SecretLocation,
     UnresolvedReference,
 )
 from driftwarden.secrets.text.references import (
@@ -54,14 +54,18 @@ def get_needed_tokens(record: ResourceState, live: Properties) -> tuple[str, ...
     return tuple(token for token in tokens if token in elsewhere or token not in unneeded)
 
 
-def get_required_reads(state: StackState) -> tuple[SecretSource, ...]:
+def get_required_reads(state: StackState) -> tuple[SecretLocation, ...]:
     """Return the secrets and parameters that a scan of a stack needs, sorted and deduplicated.
 
     The batch actions are optional: without them, secrets are read individually. `kms:Decrypt` is needed only
     for values encrypted with a customer managed key.
     """
-    sources = (locate_source(item, state) for item in iter_stack_references(state, only_needed=True))
-    reads = {replace(source, stage="", version="") for source in sources if isinstance(source, SecretSource)}
+    locations = (locate_secret(item, state) for item in iter_stack_references(state, only_needed=True))
+    reads = {
+        replace(location, stage="", version="")
+        for location in locations
+        if isinstance(location, SecretLocation)
+    }
     return tuple(sorted(reads))
 
 
@@ -75,7 +79,7 @@ def iter_stack_references(state: StackState, *, only_needed: bool) -> Iterator[D
         yield from list_references(record, tokens)
 
 
-def locate_source(reference: DynamicReference, state: StackState) -> SecretSource | UnresolvedReference:
+def locate_secret(reference: DynamicReference, state: StackState) -> SecretLocation | UnresolvedReference:
     """Return the secret or parameter to fetch for a reference, or why there is none."""
     if not reference.resolvable:
         return UnresolvedReference(
@@ -89,8 +93,8 @@ def locate_source(reference: DynamicReference, state: StackState) -> SecretSourc
 
     stage = reference.stage
     if stage == "AWSCURRENT" and not reference.version:
-        stage = ""  # This is the default, and a source without a stage can be fetched in a batch.
-    return SecretSource(reference.service, region, reference.name, stage, reference.version)
+        stage = ""  # This is the default, and a location without a stage can be fetched in a batch.
+    return SecretLocation(reference.service, region, reference.name, stage, reference.version)
 
 
 def build_refusal(reference: DynamicReference, reason: str) -> UnresolvedReference:

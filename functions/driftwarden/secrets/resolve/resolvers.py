@@ -19,7 +19,7 @@ from driftwarden.secrets.output.collect import register_recorded_secrets
 from driftwarden.secrets.resolve.fetch import (
     Resolution,
     ResolvedReference,
-    SecretSource,
+    SecretLocation,
     UnresolvedReference,
     fetch_secrets,
     group_into_batches,
@@ -29,7 +29,7 @@ from driftwarden.secrets.resolve.required_reads import (
     build_refusal,
     get_record_tokens,
     iter_stack_references,
-    locate_source,
+    locate_secret,
 )
 from driftwarden.secrets.text.embedded import parse_json_document
 from driftwarden.secrets.text.references import (
@@ -81,10 +81,10 @@ class LiveResolver:
         self._clients = clients
         self._lock = threading.Lock()
         self._pool = ThreadPoolExecutor(_MAX_WORKERS, thread_name_prefix="secrets")
-        self._fetches: dict[SecretSource, Future[dict[SecretSource, Resolution]]] = {}
+        self._fetches: dict[SecretLocation, Future[dict[SecretLocation, Resolution]]] = {}
         self._prefetched_stacks: set[StackRef] = set()
         self._list_versions = cache(partial(list_earlier_versions, clients))
-        self._fetch_version = cache(lambda source: fetch_secrets(clients, (source,))[source])
+        self._fetch_version = cache(lambda location: fetch_secrets(clients, (location,))[location])
 
     def resolve_all(
         self, record: ResourceState, state: StackState, unneeded: Collection[str] = ()
@@ -135,12 +135,12 @@ class LiveResolver:
     def _iter_earlier_versions(
         self, reference: DynamicReference, state: StackState
     ) -> Iterator[ResolvedReference]:
-        source = locate_source(reference, state)
-        if not (isinstance(source, SecretSource) and source.batchable):
+        location = locate_secret(reference, state)
+        if not (isinstance(location, SecretLocation) and location.batchable):
             return
-        versions = [source.select_version(version) for version in reference.provenance.versions]
-        if source.service == SECRETS_MANAGER:
-            versions += self._list_versions(source)
+        versions = [location.select_version(version) for version in reference.provenance.versions]
+        if location.service == SECRETS_MANAGER:
+            versions += self._list_versions(location)
         for fetched in map(self._fetch_version, versions):
             if isinstance(fetched, ResolvedReference) and fetched.secret:
                 self.redactor.add(fetched.text, get_name_hint(reference))
@@ -166,22 +166,22 @@ class LiveResolver:
             if state.ref not in self._prefetched_stacks:
                 self._prefetched_stacks.add(state.ref)
                 references = [*references, *iter_stack_references(state, only_needed=True)]
-            sources = (locate_source(reference, state) for reference in references)
-            readable = {source for source in sources if isinstance(source, SecretSource)}
+            locations = (locate_secret(reference, state) for reference in references)
+            readable = {location for location in locations if isinstance(location, SecretLocation)}
             for group in group_into_batches(readable - self._fetches.keys()):
                 future = self._pool.submit(fetch_secrets, self._clients, group)
-                for source in group:
-                    self._fetches[source] = future
+                for location in group:
+                    self._fetches[location] = future
 
     def _await_resolution(
         self, reference: DynamicReference, state: StackState, resolved_at: datetime | None = None
     ) -> Resolution:
-        source = locate_source(reference, state)
-        if isinstance(source, UnresolvedReference):
-            return source
+        location = locate_secret(reference, state)
+        if isinstance(location, UnresolvedReference):
+            return location
         with self._lock:
-            future = self._fetches[source]
-        fetched = future.result()[source]
+            future = self._fetches[location]
+        fetched = future.result()[location]
         if isinstance(fetched, UnresolvedReference):
             return replace(fetched, reason=build_refusal(reference, fetched.reason).reason)
         if fetched.secret:

@@ -41,14 +41,14 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
     """Apply a resource's substitutions to its template or capture."""
     values: dict[str, Any] = {}
     missing_variables: dict[str, re.Pattern[str]] = {}
-    for name, source in get_type_rules(record.resource_type).substitutions.items():
-        substitutions = get_ignoring_case(record.properties, source)
+    for name, property_name in get_type_rules(record.resource_type).substitutions.items():
+        substitutions = get_ignoring_case(record.properties, property_name)
         document = properties.get(name, ABSENT)
         if substitutions is ABSENT or document is ABSENT:
             continue
 
         no_echo_paths = {casefold_path(leaf) for leaf in record.no_echo_leaves}
-        known, missing = _split_substitutions(substitutions, source, no_echo_paths)
+        known, missing = _split_substitutions(substitutions, property_name, no_echo_paths)
         has_secrets = missing is not None or any(REFERENCE_PREFIX in str(text) for text in known.values())
         if has_secrets:
             # Some texts are valid JSON only after their variables are replaced, so parse twice.
@@ -67,17 +67,17 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
 
 
 def _split_substitutions(
-    substitutions: Any, source: str, no_echo_paths: set[Path]
+    substitutions: Any, property_name: str, no_echo_paths: set[Path]
 ) -> tuple[dict[str, Any], re.Pattern[str] | None]:
     """Return the known values by name, and a pattern for the variables without one."""
-    if not isinstance(substitutions, Mapping) or casefold_path((source,)) in no_echo_paths:
+    if not isinstance(substitutions, Mapping) or casefold_path((property_name,)) in no_echo_paths:
         return {}, _ANY_VARIABLE
 
     known = {}
     missing = []
     for name, text in substitutions.items():
         has_value = isinstance(text, str | int | float) and text != MASK
-        if has_value and casefold_path((source, name)) not in no_echo_paths:
+        if has_value and casefold_path((property_name, name)) not in no_echo_paths:
             known[name] = text
         else:
             missing.append(re.escape(f"${{{name}}}"))

@@ -18,7 +18,7 @@ from driftwarden.state.schema import decode_document, get_legacy_region, read_do
 
 
 class CdkdDeclarations:
-    """A `DeclarationSource` whose revisions are ETags. The bucket is listed once."""
+    """A `DeclarationLoader` whose revisions are ETags. The bucket is listed once."""
 
     max_concurrency = 16
 

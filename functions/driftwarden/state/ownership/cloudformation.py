@@ -35,7 +35,7 @@ _RETRY_SECONDS: Final = 3600
 
 
 class CloudFormationDeclarations:
-    """A `DeclarationSource` that needs only `ListStacks` to tell which stacks changed."""
+    """A `DeclarationLoader` that needs only `ListStacks` to tell which stacks changed."""
 
     max_concurrency = 4
 

@@ -12,25 +12,25 @@ from typing import Final
 from driftwarden.aws.error_codes import NO_REGION_ACCESS_CODES, get_error_code
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ForeignResource, StackRef
-from driftwarden.state.ownership.summaries import DeclarationSource, IndexOptions, StackSummaries
+from driftwarden.state.ownership.summaries import DeclarationLoader, IndexOptions, StackSummaries
 
 LISTING_KEY: Final = ""
 """The key under which `list_failures` reports that the stacks could not be listed."""
 
 
 class StackIndex:
-    """A thread-safe view of a source as of the first query. Create a new index to check again.
+    """A thread-safe view of one location's stacks as of the first query. A new index checks again.
 
     Args:
-        source: Lists and loads the stacks.
+        loader: Lists and loads the stacks.
         options: The storage and the time limit.
 
     Attributes:
         is_denied: Whether the listing was refused, which a retry would not change.
     """
 
-    def __init__(self, source: DeclarationSource, options: IndexOptions) -> None:
-        self.source = source
+    def __init__(self, loader: DeclarationLoader, options: IndexOptions) -> None:
+        self.loader = loader
         self._options = options
         self._lock = threading.RLock()
         self._summaries: StackSummaries | None = None
@@ -77,7 +77,7 @@ class StackIndex:
             self._get_summaries()
             if self._listing_failure:
                 return []
-            return self.source.list_deploying()
+            return self.loader.list_deploying()
 
     def is_empty(self) -> bool:
         """Return whether the listing has no stack, or failed."""
@@ -88,12 +88,12 @@ class StackIndex:
         """List the stacks on the first call. A failed listing counts as empty."""
         if self._summaries is None:
             try:
-                listed = self.source.list_stacks()
+                listed = self.loader.list_stacks()
             except StateError as error:
                 listed = {}
                 self._listing_failure = str(error)
                 self.is_denied = get_error_code(error.__cause__) in NO_REGION_ACCESS_CODES
-            self._summaries = StackSummaries(self.source, listed, self._options)
+            self._summaries = StackSummaries(self.loader, listed, self._options)
         return self._summaries
 
     def _load(self, type_names: Collection[str], excluded: StackRef) -> None:

@@ -41,7 +41,7 @@ class IndexOptions:
     Attributes:
         storage: Shares the summaries with other processes.
         find_storage: Replaces `storage` if the listing has many stacks. It may send requests.
-        timeout: Seconds that all loads of one source may take. The remaining stacks count as unreadable.
+        timeout: Seconds that all loads at one location may take. The remaining stacks count as unreadable.
         notify: Gets a message before many stacks are loaded.
     """
 
@@ -51,7 +51,7 @@ class IndexOptions:
     notify: Callable[[str], None] | None = None
 
 
-class DeclarationSource(Protocol):
+class DeclarationLoader(Protocol):
     """The stacks at one location. Failed requests raise StateError."""
 
     max_concurrency: int
@@ -81,19 +81,19 @@ class StackSummaries:
     """The summaries of the stacks in one listing. Not thread-safe.
 
     Args:
-        source: Loads the stacks.
-        listed: The result of `source.list_stacks`.
+        loader: Loads the stacks.
+        listed: The result of `loader.list_stacks`.
         options: The storage and the time limit.
     """
 
     def __init__(
         self,
-        source: DeclarationSource,
+        loader: DeclarationLoader,
         listed: Mapping[str, StackDeclarations],
         options: IndexOptions,
     ) -> None:
         self.listed = listed
-        self._source = source
+        self._loader = loader
         self._storage = options.storage
         if options.find_storage and len(listed) >= _MANY_STACKS:
             self._storage = options.find_storage()
@@ -109,7 +109,7 @@ class StackSummaries:
         content = self._content
         was_incomplete = bool(self._list_missing(type_names, excluded))
         if was_incomplete and self._storage:
-            self._reuse_current(self._storage.load(self._source.location))
+            self._reuse_current(self._storage.load(self._loader.location))
 
         new_types = set(type_names) - content.requested_types
         content.requested_types |= new_types
@@ -121,7 +121,7 @@ class StackSummaries:
         if content.stacks:
             _cache[self._cache_key] = content
         if self._storage and (has_new_stacks or has_new_types):
-            self._storage.save(self._source.location, content, self._reuse_current)
+            self._storage.save(self._loader.location, content, self._reuse_current)
             return True  # A concurrent scanner's summaries may have been merged.
         return was_incomplete
 
@@ -138,8 +138,8 @@ class StackSummaries:
     @property
     def _cache_key(self) -> tuple[str, str]:
         if self._storage is None:
-            return self._source.location, ""
-        return self._source.location, self._storage.bucket_name
+            return self._loader.location, ""
+        return self._loader.location, self._storage.bucket_name
 
     def get_loaded(self) -> dict[str, StackDeclarations]:
         """Return the summary of each listed stack that has one, by key."""
@@ -190,14 +190,14 @@ class StackSummaries:
         """Load stacks concurrently, and return whether a later check can reuse any of them."""
         if self._notify and len(keys) >= _MANY_STACKS:
             self._notify(
-                f"Reading {len(keys):,} other stacks in {self._source.description}, to check whether they "
+                f"Reading {len(keys):,} other stacks in {self._loader.description}, to check whether they "
                 "declare what was found."
             )
         # Concurrent scanners that run out of time then store different stacks.
         random.shuffle(keys)
         deadline = time.monotonic() + self._remaining_seconds
         load = partial(self._load_stack, frozenset(self._content.requested_types), deadline)
-        reusable = map_concurrently(load, keys, self._source.max_concurrency)
+        reusable = map_concurrently(load, keys, self._loader.max_concurrency)
         self._remaining_seconds = deadline - time.monotonic()
         return any(reusable)
 
@@ -207,7 +207,7 @@ class StackSummaries:
             self._failures[key] = _TIMED_OUT
             return False
         try:
-            stack = self._source.load(key, type_names)
+            stack = self._loader.load(key, type_names)
         except StateError as error:
             self._failures[key] = str(error)
             return False

@@ -258,13 +258,13 @@ class _YamlBuilder:
         merged = fields.pop("<<", [])
         if not isinstance(merged, list):
             merged = [merged]
-        for source in merged:
-            if not isinstance(source, Mapping):
+        for merged_map in merged:
+            if not isinstance(merged_map, Mapping):
                 raise _build_error(key_events["<<"], "a merge of a value that is not a map")
-            self._merged_keys += 1 + len(source) + len(fields)
+            self._merged_keys += 1 + len(merged_map) + len(fields)
             if self._merged_keys > _MAX_NODES:
                 raise TemplateError(_TOO_LARGE)
-            fields = {**source, **fields}
+            fields = {**merged_map, **fields}
         return fields
 
 

@@ -152,7 +152,7 @@ def test_rule_that_matches_in_any_scan_is_used() -> None:
 )
 def test_a_bad_rule_is_an_error_that_names_file_rule_and_line(text: str, message: str) -> None:
     with pytest.raises(ConfigurationError, match=message) as raised:
-        parse_rules(text, source="rules.toml")
+        parse_rules(text, location="rules.toml")
     assert str(raised.value).startswith("rules.toml")
 
 

@@ -70,7 +70,7 @@ def _allow_any_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("driftwarden.findings.authors.recording.can_wait_for_author", lambda *_: True)
 
 
-def create_source(author: Author = ANN) -> Mock:
+def create_lookup(author: Author = ANN) -> Mock:
     return Mock(**{f"{name}.return_value": author for name in ("find", "find_new", "refresh")})
 
 
@@ -111,7 +111,7 @@ DEPLOYING = {"during_deployment": "UPDATE_IN_PROGRESS"}
     },
 )
 def test_lookup(finding: TrackedFinding, reported: Any, scan: Any, has_author: bool) -> None:
-    assert (track(finding, reported, create_source(), **scan).attribution.author is ANN) is has_author
+    assert (track(finding, reported, create_lookup(), **scan).attribution.author is ANN) is has_author
 
 
 @table(
@@ -119,7 +119,7 @@ def test_lookup(finding: TrackedFinding, reported: Any, scan: Any, has_author: b
     {
         "no rule": (report(), None, None),
         "rule": (TRUSTED, None, "this scan does not look up authors"),
-        "lookup": (TRUSTED, create_source(), ""),
+        "lookup": (TRUSTED, create_lookup(), ""),
     },
 )
 def test_rule_without_event_history_says_why_it_hides_nothing(reported: Any, source: Any, doubt: Any) -> None:
@@ -142,7 +142,7 @@ def test_rule_without_event_history_says_why_it_hides_nothing(reported: Any, sou
 )
 def test_later_lookup(stored: Any, found: Author, fields: Any, revision: int, corrections: int) -> None:
     finding = replace(OPEN, attribution=Attribution(author=stored), **fields)
-    finding = track(finding, report(), create_source(found))
+    finding = track(finding, report(), create_lookup(found))
     assert (finding.revisions.number, finding.attribution.author_corrections) == (revision, corrections)
 
 
@@ -155,7 +155,7 @@ def test_later_lookup(stored: Any, found: Author, fields: Any, revision: int, co
     },
 )
 def test_wait(finding: TrackedFinding, reported: Any, can_wait: bool) -> None:
-    assert track(finding, reported, create_source(NOBODY)).revisions.recent[0].can_wait is can_wait
+    assert track(finding, reported, create_lookup(NOBODY)).revisions.recent[0].can_wait is can_wait
 
 
 @table(
@@ -185,7 +185,7 @@ def test_wait(finding: TrackedFinding, reported: Any, can_wait: bool) -> None:
     },
 )
 def test_recent_revisions(finding: TrackedFinding, recent: list[Any]) -> None:
-    recorded = track(finding, None, create_source()).revisions.recent
+    recorded = track(finding, None, create_lookup()).revisions.recent
     assert [(revision.number, revision.author) for revision in recorded] == recent
 
 
@@ -201,7 +201,7 @@ def test_recent_revisions(finding: TrackedFinding, recent: list[Any]) -> None:
     },
 )
 def test_author_of_an_undo(finding: TrackedFinding, has_source: bool, is_looked_up: bool) -> None:
-    source = create_source()
+    source = create_lookup()
     source.refresh.side_effect = lambda *call: call[2]
     revision, undo = track(finding, None, source if has_source else None).revisions.recent
     assert (undo.author is ANN, revision.author) == (is_looked_up, finding.revisions.recent[0].author)
@@ -236,7 +236,7 @@ LIVE: Any = 7
 def test_earlier_edit_is_looked_up_until_it_was_last_seen(
     finding: TrackedFinding, reported: Any, scan: Any, times: list[str]
 ) -> None:
-    source = create_source()
+    source = create_lookup()
     track(finding, reported, source, **scan)
     assert [call.args[3] for call in source.refresh.call_args_list] == times
 
@@ -274,7 +274,7 @@ UNDONE_DURING_DEPLOY = replace(
     },
 )
 def test_value_that_ended_during_a_deploy(fields: Any, source: SourceKind, is_sent: bool) -> None:
-    finding = track(replace(UNDONE_DURING_DEPLOY, **fields), None, create_source(), ref=Mock(source=source))
+    finding = track(replace(UNDONE_DURING_DEPLOY, **fields), None, create_lookup(), ref=Mock(source=source))
     assert bool(finding.revisions.values) is is_sent
 
 
@@ -283,5 +283,5 @@ def test_end_is_recorded_only_by_the_scan_that_finds_it(is_known: bool, revision
     after = FindingHistory(stack="Shop", region="us-east-1", source=SourceKind.CDKD, findings=[close()])
     before = after.model_copy(update={"findings": [close() if is_known else OPEN]})
     evidence = Mock(document=Mock(findings=[], destroyed=False, started_at=NOW, finished_at=NOW))
-    (finding,) = track_authors(before, after, evidence, create_source()).findings
+    (finding,) = track_authors(before, after, evidence, create_lookup()).findings
     assert [revision.number for revision in finding.revisions.recent] == revisions

@@ -114,7 +114,7 @@ def test_failing_role_is_reported_once_and_keeps_stacks() -> None:
         {ACCOUNTS[0]: "The role could not be assumed.", ACCOUNTS[1]: [make_ref("Web")]}, first.inventory
     )
     (failure,) = second.inventory.gaps
-    assert (failure.source, failure.reason) == (
+    assert (failure.location, failure.reason) == (
         f"fleet shops, role {ROLES[0]}",
         "The role could not be assumed.",
     )
@@ -130,7 +130,7 @@ def test_failing_role_is_reported_once_and_keeps_stacks() -> None:
 
 def test_state_without_region_does_not_affect_others() -> None:
     first = discover({ACCOUNTS[0]: [make_ref("Legacy", ""), make_ref("Old")], ACCOUNTS[1]: []})
-    assert [failure.source for failure in first.inventory.gaps] == [
+    assert [failure.location for failure in first.inventory.gaps] == [
         f"fleet shops, role {ROLES[0]}, stack Legacy"
     ]
     second = discover({ACCOUNTS[0]: [make_ref("Legacy", "")], ACCOUNTS[1]: []}, first.inventory)

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.secrets.resolve.fetch import (
     ResolvedReference,
-    SecretSource,
+    SecretLocation,
     UnresolvedReference,
     fetch_secrets,
     list_earlier_versions,
@@ -17,8 +17,8 @@ from driftwarden.secrets.resolve.fetch import (
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.tables import table
 
-SECRET = SecretSource("secretsmanager", "eu-west-1", "db")
-PARAMETER = SecretSource("ssm", "eu-west-1", "/db")
+SECRET = SecretLocation("secretsmanager", "eu-west-1", "db")
+PARAMETER = SecretLocation("ssm", "eu-west-1", "/db")
 ARN = "arn:aws:ssm:eu-west-1:999999999999:parameter/db"
 CALLER = "User: arn:aws:sts::111122223333:assumed-role/scanner/a"
 DENIED = "AccessDeniedException"
@@ -36,7 +36,7 @@ def test_parameter_is_batched_unless_it_has_a_version(name: str, is_batched: boo
 
 
 @pytest.mark.parametrize("source", [SECRET, PARAMETER])
-def test_batch_of_arns_is_matched_by_arn(source: SecretSource) -> None:
+def test_batch_of_arns_is_matched_by_arn(source: SecretLocation) -> None:
     entries = [
         {"ARN": ARN + name, "Name": name, "SecretString": name, "Value": name, "Type": "SecureString"}
         for name in "ab"
@@ -80,7 +80,7 @@ def test_parameter_without_a_value_is_unresolved() -> None:
         ),
     },
 )
-def test_failed_read_gives_advice(source: SecretSource, code: str, message: str, advice: str) -> None:
+def test_failed_read_gives_advice(source: SecretLocation, code: str, message: str, advice: str) -> None:
     fail = Mock(side_effect=build_client_error(code, "Get", message=message))
     result = fetch_secrets(wrap(Mock(get_parameter=fail, get_secret_value=fail)), (source,))[source]
     assert isinstance(result, UnresolvedReference)

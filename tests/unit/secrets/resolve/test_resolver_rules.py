@@ -12,7 +12,12 @@ import pytest
 from driftwarden.core.model import Properties, Provenance, ResourceState
 from driftwarden.secrets import OfflineResolver, resolve_baseline
 from driftwarden.secrets.by_value.redact import Redactor
-from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, SecretSource, UnresolvedReference
+from driftwarden.secrets.resolve.fetch import (
+    Resolution,
+    ResolvedReference,
+    SecretLocation,
+    UnresolvedReference,
+)
 from driftwarden.secrets.resolve.required_reads import get_needed_tokens, get_required_reads
 from driftwarden.secrets.resolve.resolvers import LiveResolver
 from tests.support.scanners import make_record
@@ -33,7 +38,7 @@ def stored(monkeypatch: pytest.MonkeyPatch) -> dict[str, Resolution]:
     """The values in AWS by `name[:stage][:version]`. A secret has the earlier version 1."""
     values: dict[str, Resolution] = {"db": NEW, "db:1": OLD}
 
-    def fetch(_: object, group: Sequence[SecretSource]) -> dict[SecretSource, Resolution]:
+    def fetch(_: object, group: Sequence[SecretLocation]) -> dict[SecretLocation, Resolution]:
         return {item: values[":".join(filter(None, (item.name, item.stage, item.version)))] for item in group}
 
     monkeypatch.setattr("driftwarden.secrets.resolve.resolvers.fetch_secrets", fetch)
@@ -158,4 +163,4 @@ def test_earlier_version(
 
 
 def test_version_of_a_parameter_is_part_of_its_name() -> None:
-    assert SecretSource("ssm", "eu-west-1", "db").select_version("1").name == "db:1"
+    assert SecretLocation("ssm", "eu-west-1", "db").select_version("1").name == "db:1"

@@ -38,7 +38,7 @@ def check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Chec
         )
         return
     if inventory.gaps:
-        yield from (build_failure(name, f"{gap.source}: {gap.reason}") for gap in inventory.gaps)
+        yield from (build_failure(name, f"{gap.location}: {gap.reason}") for gap in inventory.gaps)
     elif inventory.members:
         count = sum(not member.ref.is_placeholder for member in inventory.members)
         yield Check("ok", name, f"It has {format_count(count, 'stack')}.")

@@ -142,7 +142,7 @@ def _append_tables(
 ) -> int:
     """Show the tables that an existing file lacks, append them if the user agrees, and return the status."""
     before = read_text(path)
-    existing = parse_toml(before, ExistingFile, source=str(path), example=_REFERENCE)
+    existing = parse_toml(before, ExistingFile, location=str(path), example=_REFERENCE)
     patterns = selection.patterns
     is_included = all(existing.includes(pattern, options.regions) for pattern in patterns)
     if is_included and all(map(existing.covers, selection.discovered)):

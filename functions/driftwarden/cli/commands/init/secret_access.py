@@ -11,7 +11,7 @@ from driftwarden.cli.session import CommandSession
 from driftwarden.core.model import StackState
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.secrets import get_required_reads
-from driftwarden.secrets.resolve.fetch import SecretSource
+from driftwarden.secrets.resolve.fetch import SecretLocation
 from driftwarden.secrets.text.references import SECRETS_MANAGER
 
 
@@ -30,7 +30,7 @@ def build_secret_settings(
     return {"secrets": sorted(secrets), "secret_kms_key_arns": sorted(keys - {""})}
 
 
-def _describe_secret(clients: Clients, read: SecretSource) -> tuple[str, str]:
+def _describe_secret(clients: Clients, read: SecretLocation) -> tuple[str, str]:
     """Return the ARN and the KMS key id, if any, of a secret or parameter."""
     if read.service == SECRETS_MANAGER:
         secret = clients.retrying_client("secretsmanager", read.region).describe_secret(SecretId=read.name)

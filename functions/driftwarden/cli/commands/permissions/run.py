@@ -21,7 +21,7 @@ from driftwarden.remediation.permissions.actions import (
     list_handler_read_actions,
     list_read_actions,
     list_removal_actions,
-    list_s3_sources,
+    list_s3_properties,
     list_write_actions,
 )
 from driftwarden.remediation.permissions.dependent_actions import list_dependent_actions
@@ -142,7 +142,7 @@ def _describe_assets(records: Sequence[ResourceState]) -> Iterator[str]:
         code_bucket = get_path(record.properties, "Code.S3Bucket")
         if isinstance(code_bucket, str):
             code_buckets.add(code_bucket)
-        for name in list_s3_sources(record.resource_type):
+        for name in list_s3_properties(record.resource_type):
             with suppress(ValueUnavailable):
                 definition_buckets.add(parse_s3_location(record.properties.get(name))["Bucket"])
 

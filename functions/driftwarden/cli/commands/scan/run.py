@@ -220,7 +220,7 @@ def _collect_fleet_results(
     if not inventory.members:
         yield ScanResult(name=fleet.name, exit_status=INCOMPLETE, message="The fleet has no stacks.")
     for gap in inventory.gaps:
-        yield ScanResult(name=gap.source, exit_status=FAILED, message=gap.reason)
+        yield ScanResult(name=gap.location, exit_status=FAILED, message=gap.reason)
     stacks = [member.stack_id for member in inventory.members]
     # Any other reason for an unsent alert would have failed the run.
     waiting = parse_stack_paths(

@@ -52,8 +52,8 @@ def iter_unknown_rows(report: FleetReport, *, verbose: bool) -> Iterator[dict[st
     if verbose:
         for stack in report.destroyed:
             yield _build_stack_cells(stack) | {"status": "destroyed", "detail": stack.destroyed_at}
-    for source in report.unreadable:
-        yield {"status": "not readable", "detail": f"{source.source}: {source.reason}"}
+    for unreadable in report.unreadable:
+        yield {"status": "not readable", "detail": f"{unreadable.location}: {unreadable.reason}"}
     if verbose:
         for item in report.unwatched:
             yield _build_unwatched_row(item)

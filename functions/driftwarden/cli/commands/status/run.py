@@ -38,7 +38,7 @@ from driftwarden.fleet.report.document import (
     FindingRow,
     FleetReport,
     StackRow,
-    UnreadableSource,
+    UnreadableLocation,
     build_fleet_report,
 )
 from driftwarden.fleet.report.download import download_pages
@@ -108,7 +108,7 @@ def _load(session: CommandSession, now: datetime) -> tuple[ReportBucket | None, 
         )
         session.out.print_error(f"{error} {advice}")
         return None, EstateStatus(
-            unreadable=[UnreadableSource(source="the deployment", reason="not available")]
+            unreadable=[UnreadableLocation(location="the deployment", reason="not available")]
         )
     return deployment.reports, load_status(deployment.reports, deployment, now)
 

@@ -16,10 +16,10 @@ from driftwarden.resources.services.apigateway.shared import (
 )
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import json_document, non_empty, pick, tag_list
+from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
@@ -151,7 +151,7 @@ API = ParentType(
     attributes={"RootResourceId": LiveAttribute("rootResourceId", _API_READER.calls[0])},
     cdkd_replaces=("Name",),
     expansions=(DEFINITION,),
-    derived_from={"Description": DEFINITION.sources},
+    derived_from={"Description": DEFINITION.document_properties},
     properties={
         "ApiKeySourceType": Prop(initial_value="HEADER", inherited_from=("CloneFrom",), evidence=RECORDED),
         "BinaryMediaTypes": Prop(write=_API, request_path="/binaryMediaTypes", unset=[]),

@@ -137,19 +137,19 @@ def _get_api_key_source(definition: OpenApiDefinition) -> Any:
     return get_or_unknown(lambda: as_text(key_source).upper())
 
 
-def _expand(source: ExpansionInput) -> Properties:
+def _expand(given: ExpansionInput) -> Properties:
     """Return the properties that the definition sets.
 
     A property in the template takes precedence, except that `BinaryMediaTypes` and `EndpointConfiguration`
     combine both sources.
     """
-    definition = OpenApiDefinition(source)
-    declared = source.record.properties
+    definition = OpenApiDefinition(given)
+    declared = given.record.properties
     methods = {}
     skipped: set[str] = set()
     for path, operations in definition.iter_paths(_get_base_mode(declared)):
         if not operations and path != "/":
-            source.add_gap(("Resources",), "the definition has a path without methods")
+            given.add_gap(("Resources",), "the definition has a path without methods")
         for method, operation in operations.items():
             methods[f"{method}:{path}"] = get_or_unknown(_expand_method, definition, operation, skipped)
 
@@ -165,7 +165,7 @@ def _expand(source: ExpansionInput) -> Properties:
         "Name": definition.get_info("title"),
         "Policy": root.get(f"{EXTENSION_PREFIX}policy"),
     }
-    report_skipped_parts(source, skipped)
+    report_skipped_parts(given, skipped)
 
     values = select_undeclared(defined, declared)
     if media_types := root.get(f"{EXTENSION_PREFIX}binary-media-types"):
@@ -206,7 +206,7 @@ def _read_methods(read: ChildRead, expected: Properties) -> Properties:
 
 
 DEFINITION = Expansion(
-    sources=("Body", "BodyS3Location"),
+    document_properties=("Body", "BodyS3Location"),
     expand=_expand,
     targets=(
         "ApiKeySourceType",

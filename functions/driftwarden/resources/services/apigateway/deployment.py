@@ -56,7 +56,7 @@ def _identify_stage(deployment: Properties, path: Path) -> str:
 
 
 _STAGE = Expansion(
-    sources=("StageName",),
+    document_properties=("StageName",),
     options=("StageDescription",),
     expand=build_expected_stages,
     children={

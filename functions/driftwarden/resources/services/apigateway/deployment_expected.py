@@ -40,16 +40,16 @@ def _expand_method_settings(description: Properties) -> dict[str, Any]:
     return drop_unset(settings)
 
 
-def build_expected_stages(source: ExpansionInput) -> Properties:
+def build_expected_stages(given: ExpansionInput) -> Properties:
     """Return the expected `DefinedStages`, or `{}` if the stack declares the stage as a resource."""
-    declared = source.record.properties
+    declared = given.record.properties
     name = declared["StageName"]
     api_id = str(declared.get("RestApiId"))
     description = declared.get("StageDescription") or {}
     if is_hidden(name) or not isinstance(description, dict):
         raise ValueUnavailable("the stage's name or description is a reference, masked or unknown")
 
-    stages = find_referrers(source.stack, "AWS::ApiGateway::Stage", "RestApiId", api_id)
+    stages = find_referrers(given.stack, "AWS::ApiGateway::Stage", "RestApiId", api_id)
     if any(stage.properties.get("StageName") == name for stage in stages):
         return {}  # That resource is compared instead.
 
@@ -58,7 +58,7 @@ def build_expected_stages(source: ExpansionInput) -> Properties:
     # other deployments expect the stage to point to them.
     if "DeploymentCanarySettings" not in declared:
         # The physical id is the deployment's id, which may be joined to the API's id with "|".
-        stage["DeploymentId"] = next(part for part in source.record.physical_id.split("|") if part != api_id)
+        stage["DeploymentId"] = next(part for part in given.record.physical_id.split("|") if part != api_id)
     return {"DefinedStages": {str(name): drop_unset(stage)}}
 
 

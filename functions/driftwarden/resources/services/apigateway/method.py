@@ -18,11 +18,7 @@ from driftwarden.resources.services.apigateway.integration import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
-from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.siblings import mapping_or_empty
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     CDKD_PROVIDER,
     ERROR_MESSAGE,
     RECORDED,
@@ -30,6 +26,10 @@ from driftwarden.resources.spec.sources import (
     TEMPLATE_REFERENCE,
     UNDOCUMENTED,
 )
+from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
+from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import as_is

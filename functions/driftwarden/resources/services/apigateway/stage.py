@@ -29,10 +29,10 @@ from driftwarden.resources.spec.converters import (
     tag_map,
     to_request_value,
 )
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, TagWrite

@@ -21,6 +21,12 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency
+from driftwarden.resources.spec.evidence import (
+    ERROR_MESSAGE,
+    LIVE_REVERT,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+)
 from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
@@ -28,12 +34,6 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
-from driftwarden.resources.spec.sources import (
-    ERROR_MESSAGE,
-    LIVE_REVERT,
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-)
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty

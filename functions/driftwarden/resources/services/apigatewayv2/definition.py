@@ -82,9 +82,9 @@ def _add_tags(declared: Any, defined: Any) -> dict[str, Any]:
     return {**tags, **as_map(declared)}
 
 
-def _expand(source: ExpansionInput) -> Properties:
-    definition = OpenApiDefinition(source)
-    declared = source.record.properties
+def _expand(given: ExpansionInput) -> Properties:
+    definition = OpenApiDefinition(given)
+    declared = given.record.properties
     routes = {}
     for path, operations in definition.iter_paths(declared.get("BasePath", "ignore")):
         for method, operation in operations.items():
@@ -111,7 +111,7 @@ def _expand(source: ExpansionInput) -> Properties:
         "DisableExecuteApiEndpoint": definition.get_endpoint_configuration().get("disableExecuteApiEndpoint"),
         "Name": definition.get_info("title"),
     }
-    report_skipped_parts(source, skipped)
+    report_skipped_parts(given, skipped)
 
     values = select_undeclared(defined, declared)
     if root.get("tags"):
@@ -161,7 +161,7 @@ def _read_authorizers(read: ChildRead, expected: Properties) -> Properties:
 
 
 DEFINITION = Expansion(
-    sources=("Body", "BodyS3Location"),
+    document_properties=("Body", "BodyS3Location"),
     options=("BasePath",),
     expand=_expand,
     targets=("CorsConfiguration", "Description", "DisableExecuteApiEndpoint", "Name", "Tags"),

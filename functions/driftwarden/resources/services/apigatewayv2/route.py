@@ -14,11 +14,11 @@ from driftwarden.resources.services.apigatewayv2.shared import (
     require_deployment,
 )
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.evidence import CDKD_READER, ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import CDKD_READER, ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty

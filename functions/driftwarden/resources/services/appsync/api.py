@@ -29,12 +29,12 @@ from driftwarden.resources.spec.converters import (
     to_camel_case,
 )
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.evidence import CDKD_READER, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import CDKD_READER, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write

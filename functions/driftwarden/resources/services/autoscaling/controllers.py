@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if, get_setting
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import (
@@ -19,7 +20,6 @@ from driftwarden.resources.spec.siblings import (
     list_or_empty,
     refers_to,
 )
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.versions import is_later_version
 

@@ -24,6 +24,13 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, follows, get_number, mutually_exclusive
+from driftwarden.resources.spec.evidence import (
+    CDKD_READER,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+    TERRAFORM,
+)
 from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.iam_actions import INSTANCE_LAUNCH
 from driftwarden.resources.spec.identity import LiveAttribute
@@ -32,13 +39,6 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sorting import sort_by
-from driftwarden.resources.spec.sources import (
-    CDKD_READER,
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-    TEMPLATE_REFERENCE,
-    TERRAFORM,
-)
 from driftwarden.resources.spec.warnings import (
     CARRIES_TRAFFIC,
     RevertWarning,

@@ -14,8 +14,8 @@ from driftwarden.resources.spec.dependencies import (
     mutually_exclusive,
     only_with,
 )
+from driftwarden.resources.spec.evidence import ERROR_MESSAGE, UNDOCUMENTED
 from driftwarden.resources.spec.responses import get_list, get_path
-from driftwarden.resources.spec.sources import ERROR_MESSAGE, UNDOCUMENTED
 
 LEGACY_CERTIFICATE_FIELDS: Final = ("Certificate", "CertificateSource")
 """Deprecated copies of the certificate settings, which would contradict a restored certificate."""

@@ -19,12 +19,7 @@ from driftwarden.resources.services.cloudfront.dependencies import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import non_empty, to_request_value
-from driftwarden.resources.spec.identity import LiveAttribute
-from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import EmptyResponseError, get_path
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     DOMAIN_NAMES,
     LIVE_REVERT,
     NOT_IN_RESPONSE,
@@ -32,6 +27,11 @@ from driftwarden.resources.spec.sources import (
     TEMPLATE_REFERENCE,
     TERRAFORM,
 )
+from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import EmptyResponseError, get_path
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields, find_objects

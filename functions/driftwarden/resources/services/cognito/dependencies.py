@@ -7,9 +7,9 @@ from typing import Any, Final, NamedTuple
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.dependencies import Dependency, is_set, only_with
+from driftwarden.resources.spec.evidence import ERROR_MESSAGE
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.sources import ERROR_MESSAGE
 
 INITIAL_PASSWORD_POLICY: Final = {"MinimumLength": 8, "TemporaryPasswordValidityDays": 7} | dict.fromkeys(
     ("RequireLowercase", "RequireNumbers", "RequireSymbols", "RequireUppercase"), True

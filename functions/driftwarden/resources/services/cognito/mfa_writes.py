@@ -60,7 +60,11 @@ def _build_sms_config(update: ResourceUpdate) -> dict[str, Any]:
 
 def _build_email_config(update: ResourceUpdate) -> dict[str, Any]:
     fields = {"Message": "EmailAuthenticationMessage", "Subject": "EmailAuthenticationSubject"}
-    return {name: update.desired[source] for name, source in fields.items() if update.desired.get(source)}
+    return {
+        name: update.desired[property_name]
+        for name, property_name in fields.items()
+        if update.desired.get(property_name)
+    }
 
 
 def _build_webauthn_config(update: ResourceUpdate) -> dict[str, Any]:
@@ -70,7 +74,9 @@ def _build_webauthn_config(update: ResourceUpdate) -> dict[str, Any]:
         "FactorConfiguration": "WebAuthnFactorConfiguration",
     }
     configured = {
-        name: update.desired[source] for name, source in fields.items() if update.desired.get(source)
+        name: update.desired[property_name]
+        for name, property_name in fields.items()
+        if update.desired.get(property_name)
     }
     kept = {
         name: value

@@ -24,12 +24,12 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, tag_map
+from driftwarden.resources.spec.evidence import LIVE_DEFAULT, RECORDED
 from driftwarden.resources.spec.iam_actions import KEY_GRANT, KEY_USE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, refers_to
-from driftwarden.resources.spec.sources import LIVE_DEFAULT, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField

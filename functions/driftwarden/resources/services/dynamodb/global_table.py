@@ -20,10 +20,10 @@ from driftwarden.resources.services.dynamodb.warm_throughput import (
 )
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.evidence import BUG_REPORT, NOT_IN_RESPONSE, RECORDED, TERRAFORM
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import BUG_REPORT, NOT_IN_RESPONSE, RECORDED, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField

@@ -23,6 +23,12 @@ from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, number, pick, tag_list
+from driftwarden.resources.spec.evidence import (
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TERRAFORM,
+    UNDOCUMENTED,
+)
 from driftwarden.resources.spec.iam_actions import (
     KEY_GRANT,
 )
@@ -32,12 +38,6 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import collect_identifiers, list_or_empty, mapping_or_empty
-from driftwarden.resources.spec.sources import (
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-    TERRAFORM,
-    UNDOCUMENTED,
-)
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, removes_keyed_elements
 from driftwarden.resources.spec.watched import WatchedField

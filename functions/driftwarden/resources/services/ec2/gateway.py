@@ -12,11 +12,11 @@ from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.evidence import CDKD_READER, TERRAFORM
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.sources import CDKD_READER, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import watch_additions, watch_elements
 from driftwarden.resources.spec.writes import Recreation, Write

@@ -13,13 +13,13 @@ from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import follows
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchByField, SiblingLookup, list_or_empty
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
 from driftwarden.resources.spec.watched import WatchedField

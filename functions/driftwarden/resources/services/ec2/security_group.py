@@ -28,13 +28,13 @@ from driftwarden.resources.services.ec2.security_group_rules import (
 from driftwarden.resources.services.ec2.sibling_rules import build_sibling_rule_finder
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, tag_list
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import DeployedResource, LiveAttribute, Pattern
 from driftwarden.resources.spec.networks import ANYWHERE_CIDRS, normalize_ip_protocol
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning

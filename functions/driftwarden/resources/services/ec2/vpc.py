@@ -13,13 +13,13 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_attached
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list, to_camel_case
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField, watch_elements

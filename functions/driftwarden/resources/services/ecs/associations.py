@@ -1,8 +1,8 @@
 """Amazon ECS: the types that Cloud Control reads."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
 
 CLUSTER_CAPACITY_PROVIDER_ASSOCIATIONS = ResourceType(

@@ -20,14 +20,7 @@ from driftwarden.resources.spec.blue_green import is_other_group_of_pair
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if, accept_new_default, get_setting
 from driftwarden.resources.spec.converters import capitalize_keys, tag_list, wrap_in
-from driftwarden.resources.spec.follow_ups import FollowUp, get_text
-from driftwarden.resources.spec.identity import id_after
-from driftwarden.resources.spec.logged_values import LoggedValue
-from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, collect_identifiers
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     BUG_REPORT,
     LIVE_REVERT,
     RECORDED,
@@ -35,6 +28,13 @@ from driftwarden.resources.spec.sources import (
     TEMPLATE_REFERENCE,
     TERRAFORM,
 )
+from driftwarden.resources.spec.follow_ups import FollowUp, get_text
+from driftwarden.resources.spec.identity import id_after
+from driftwarden.resources.spec.logged_values import LoggedValue
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, collect_identifiers
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 from driftwarden.resources.spec.versions import is_later_version

@@ -16,11 +16,11 @@ from driftwarden.resources.spec.converters import (
     rename_fields,
     tag_list,
 )
+from driftwarden.resources.spec.evidence import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError
-from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import ResourceType
 
 

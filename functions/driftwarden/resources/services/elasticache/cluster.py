@@ -11,6 +11,12 @@ from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
+from driftwarden.resources.spec.evidence import (
+    LIVE_REVERT,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+)
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop, build_default_group
@@ -18,12 +24,6 @@ from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.sources import (
-    LIVE_REVERT,
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-    TEMPLATE_REFERENCE,
-)
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

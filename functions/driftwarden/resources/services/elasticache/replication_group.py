@@ -12,18 +12,18 @@ from driftwarden.resources.services.elasticache.cluster import (
     get_pending_log_delivery,
 )
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
-from driftwarden.resources.spec.pending import PendingValues, build_list_change, list_modified_fields
-from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import list_or_empty, refers_to
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     BUG_REPORT,
     LIVE_REVERT,
     RECORDED,
     SCHEMA_DESCRIPTION,
     TEMPLATE_REFERENCE,
 )
+from driftwarden.resources.spec.pending import PendingValues, build_list_change, list_modified_fields
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import list_or_empty, refers_to
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.versions import is_automatic_upgrade

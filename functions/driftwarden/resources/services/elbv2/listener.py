@@ -20,10 +20,10 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.evidence import BUG_REPORT, LIVE_DEFAULT, RECORDED, TERRAFORM
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
-from driftwarden.resources.spec.sources import BUG_REPORT, LIVE_DEFAULT, RECORDED, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields, find_objects
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty

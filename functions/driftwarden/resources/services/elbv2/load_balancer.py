@@ -14,11 +14,11 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import pick, pluck, tag_list
 from driftwarden.resources.spec.dependencies import follows
+from driftwarden.resources.spec.evidence import BUG_REPORT, CDKD_READER, RECORDED
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import BUG_REPORT, CDKD_READER, RECORDED
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
 from driftwarden.resources.spec.writes import Write, as_is
 

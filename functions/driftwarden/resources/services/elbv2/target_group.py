@@ -12,13 +12,13 @@ from driftwarden.resources.spec.blue_green import find_target_group_pairs
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import omit_field, pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, get_number
+from driftwarden.resources.spec.evidence import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup
-from driftwarden.resources.spec.sources import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, removes_elements
 from driftwarden.resources.spec.watched import WatchedField

@@ -19,18 +19,18 @@ from driftwarden.resources.services.emr.instances import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, non_empty, pick, tag_list
-from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
-from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, mapping_or_empty, refers_to
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     BUG_REPORT,
     NOT_IN_RESPONSE,
     SCHEMA_DESCRIPTION,
     TERRAFORM,
     UNDOCUMENTED,
 )
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, mapping_or_empty, refers_to
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside
 from driftwarden.resources.spec.watched import WatchedField

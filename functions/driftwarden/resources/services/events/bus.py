@@ -18,6 +18,12 @@ from driftwarden.resources.spec.converters import (
     wrap_in,
 )
 from driftwarden.resources.spec.dependencies import mutually_exclusive
+from driftwarden.resources.spec.evidence import (
+    CDKD_READER,
+    LIVE_REVERT,
+    RECORDED,
+    TEMPLATE_REFERENCE,
+)
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
@@ -25,12 +31,6 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import refers_to
-from driftwarden.resources.spec.sources import (
-    CDKD_READER,
-    LIVE_REVERT,
-    RECORDED,
-    TEMPLATE_REFERENCE,
-)
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

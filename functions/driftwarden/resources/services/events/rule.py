@@ -18,14 +18,14 @@ from driftwarden.resources.spec.converters import (
     rename_fields,
     tag_list,
 )
+from driftwarden.resources.spec.evidence import (
+    SCHEMA_DESCRIPTION,
+)
 from driftwarden.resources.spec.identity import DeployedResource, id_after
 from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import (
-    SCHEMA_DESCRIPTION,
-)
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, removes_keyed_elements

@@ -15,11 +15,11 @@ from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
 from driftwarden.resources.spec.converters import omit_field, pick_with_defaults, tag_map
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import API_ONLY_FIELD, TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, Write, as_is

@@ -17,17 +17,17 @@ from driftwarden.resources.spec.converters import (
     rename_fields,
     tag_list,
 )
-from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     LIVE_DEFAULT,
     LIVE_REVERT,
     RECORDED,
     SCHEMA_DESCRIPTION,
     TEMPLATE_REFERENCE,
 )
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 from driftwarden.resources.spec.watched import WatchedField

@@ -9,10 +9,10 @@ from driftwarden.resources.services.iam.common import NOT_FOUND, PRINCIPAL_NAME,
 from driftwarden.resources.services.iam.siblings import build_attachment_finder
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, non_empty, pluck, tag_list
+from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, TagWrite

@@ -24,12 +24,12 @@ from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import json_document, non_empty, pick, pluck, tag_list
+from driftwarden.resources.spec.evidence import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import NotAddressableError
-from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

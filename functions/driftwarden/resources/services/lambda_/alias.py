@@ -8,11 +8,11 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.lambda_.dependencies import ALIAS_DEPENDENCIES
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
+from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, refers_to
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 

@@ -6,8 +6,8 @@ from typing import Final
 
 from driftwarden.core.model import Properties
 from driftwarden.resources.spec.dependencies import Dependency, only_with
+from driftwarden.resources.spec.evidence import ERROR_MESSAGE
 from driftwarden.resources.spec.responses import get_list
-from driftwarden.resources.spec.sources import ERROR_MESSAGE
 
 FUNCTION_DEPENDENCIES: Final = (
     only_with(

@@ -9,14 +9,7 @@ from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import chain, convert_fields, rename_fields, tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency, get_number
-from driftwarden.resources.spec.iam_actions import (
-    KEY_USE,
-)
-from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.reads import Call, ErrorField
-from driftwarden.resources.spec.sorting import sort_by
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     LIVE_DEFAULT,
     LIVE_REVERT,
     RECORDED,
@@ -24,6 +17,13 @@ from driftwarden.resources.spec.sources import (
     TEMPLATE_REFERENCE,
     TERRAFORM,
 )
+from driftwarden.resources.spec.iam_actions import (
+    KEY_USE,
+)
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call, ErrorField
+from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

@@ -31,13 +31,7 @@ from driftwarden.resources.spec.converters import (
     tag_map,
     wrap_in,
 )
-from driftwarden.resources.spec.iam_actions import KEY_GRANT, VPC_LOOKUPS
-from driftwarden.resources.spec.logged_values import LoggedValue
-from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
-from driftwarden.resources.spec.reads import Call, ErrorField
-from driftwarden.resources.spec.responses import EmptyResponseError, get_path
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     LIVE_DEFAULT,
     LIVE_REVERT,
     RECORDED,
@@ -45,6 +39,12 @@ from driftwarden.resources.spec.sources import (
     TEMPLATE_REFERENCE,
     UNDOCUMENTED,
 )
+from driftwarden.resources.spec.iam_actions import KEY_GRANT, VPC_LOOKUPS
+from driftwarden.resources.spec.logged_values import LoggedValue
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
+from driftwarden.resources.spec.reads import Call, ErrorField
+from driftwarden.resources.spec.responses import EmptyResponseError, get_path
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

@@ -7,11 +7,11 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import pick_with_defaults
+from driftwarden.resources.spec.evidence import TEMPLATE_REFERENCE
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import Write

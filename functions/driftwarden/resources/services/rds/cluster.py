@@ -13,12 +13,12 @@ from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, ParentType
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, flag, pick, pluck, tag_list, wrap_in
+from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop, build_default_group, declares_any
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases

@@ -9,10 +9,10 @@ from driftwarden.resources.spec import tagging_api
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
+from driftwarden.resources.spec.evidence import TERRAFORM
 from driftwarden.resources.spec.pending import build_list_change
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty

@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from driftwarden.core.model import UNKNOWN, Properties
 from driftwarden.resources.spec.dependencies import Dependency, get_number, only_with
+from driftwarden.resources.spec.evidence import ERROR_MESSAGE
 from driftwarden.resources.spec.protocols import ResourceUpdate
-from driftwarden.resources.spec.sources import ERROR_MESSAGE
 
 _GP3_THRESHOLDS: Final = {"oracle": 200, "sqlserver": 0}
 _DEFAULT_GP3_THRESHOLD: Final = 400

@@ -29,13 +29,7 @@ from driftwarden.resources.spec.converters import (
     tag_list,
     wrap_in,
 )
-from driftwarden.resources.spec.identity import LiveAttribute
-from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
-from driftwarden.resources.spec.prop import Prop, build_default_group, declares_any
-from driftwarden.resources.spec.protocols import ResourceUpdate
-from driftwarden.resources.spec.responses import get_list
-from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     BUG_REPORT,
     RECORDED,
     SCHEMA_DEFAULT,
@@ -43,6 +37,12 @@ from driftwarden.resources.spec.sources import (
     TERRAFORM,
     UNDOCUMENTED,
 )
+from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
+from driftwarden.resources.spec.prop import Prop, build_default_group, declares_any
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.responses import get_list
+from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty

@@ -9,11 +9,11 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds.common import build_tag_writes, build_tags_call
 from driftwarden.resources.spec.converters import pluck, tag_list
+from driftwarden.resources.spec.evidence import LIVE_DEFAULT
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import LIVE_DEFAULT
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import Write

@@ -11,15 +11,15 @@ from driftwarden.resources.services.route53.children import HOSTED_ZONE_CHILDREN
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
-from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import EmptyResponseError
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     DOMAIN_NAMES,
     RECORDED,
     TEMPLATE_REFERENCE,
 )
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements

@@ -30,17 +30,17 @@ from driftwarden.resources.spec.converters import (
     wrap_in,
     wrap_items,
 )
-from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.responses import get_list
-from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
-from driftwarden.resources.spec.sources import (
+from driftwarden.resources.spec.evidence import (
     BUG_REPORT,
     CDKD_READER,
     RECORDED,
     SCHEMA_DESCRIPTION,
     TERRAFORM,
 )
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import get_list
+from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_tag_batch
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

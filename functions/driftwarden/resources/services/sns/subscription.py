@@ -13,10 +13,10 @@ from driftwarden.resources.spec.converters import (
     non_empty,
 )
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import RequestBody, Write
 

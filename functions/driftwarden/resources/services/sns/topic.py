@@ -12,13 +12,13 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.sns.children import CHATBOT_ENDPOINT, TOPIC_CHILDREN
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, pick, tag_list
+from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sorting import sort_by
-from driftwarden.resources.spec.sources import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.tagging_api import build_tag_batch, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 from driftwarden.resources.spec.watched import WatchedField

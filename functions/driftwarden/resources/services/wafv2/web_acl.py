@@ -17,13 +17,13 @@ from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, Par
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import rename_fields, tag_list
 from driftwarden.resources.spec.dependencies import mutually_exclusive
+from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import DeployedResource
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, mapping_or_empty
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, find_objects

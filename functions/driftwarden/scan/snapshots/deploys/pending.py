@@ -67,7 +67,7 @@ class PendingDeploy:
             return None
         applied = {name for name, value in snapshot.pending.items() if self._is_live(result, name, value)}
         if spec := get_declaration(result.record.resource_type):
-            applied |= {name for name, sources in spec.derived_from.items() if applied.intersection(sources)}
+            applied |= {name for name, inputs in spec.derived_from.items() if applied.intersection(inputs)}
         for name in sorted(applied):
             change = Difference(path=(name,), live=get_value(result.live, (name,)))
             if self._is_from_deploy(result, change, DeployEvidence.PENDING_APPLIED):

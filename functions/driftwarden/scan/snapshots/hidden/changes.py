@@ -71,15 +71,17 @@ def _compare_policy_copies(
     and each is then compared with those.
     """
     edited = {item.target for item in result.differences}
-    source = min(result.copies, key=lambda target: target in edited)
-    reported = tuple(item for item in result.differences if item.target in (NO_TARGET, source))
-    of_source = _compare_values(replace(result.select_copy(source), differences=reported), stored, checker)
+    original = min(result.copies, key=lambda target: target in edited)
+    reported = tuple(item for item in result.differences if item.target in (NO_TARGET, original))
+    of_original = _compare_values(
+        replace(result.select_copy(original), differences=reported), stored, checker
+    )
 
-    differences = [item for item in of_source.differences if not is_in_document(item.path)]
+    differences = [item for item in of_original.differences if not is_in_document(item.path)]
     for target in result.copies:
-        of_copy = _compare_values(isolate_copy(result, target), of_source.entries, checker)
+        of_copy = _compare_values(isolate_copy(result, target), of_original.entries, checker)
         differences += assign_target(of_copy.differences, target)
-    return replace(of_source, differences=differences)
+    return replace(of_original, differences=differences)
 
 
 def _compare_values(
@@ -142,7 +144,7 @@ def _add_possibly_hidden(
         return values
     # A definition in S3 supplies properties (`targets`), and its object can become unreadable.
     for expansion in spec.expansions:
-        if not record.properties.keys().isdisjoint(expansion.s3_sources):
+        if not record.properties.keys().isdisjoint(expansion.s3_properties):
             defined = {name: UNKNOWN for name in expansion.targets if name not in record.properties}
             values = _index_unknown(result, defined, scanner) | values
     return values

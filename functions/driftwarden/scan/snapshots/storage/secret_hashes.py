@@ -20,7 +20,7 @@ from driftwarden.reports.storage.keys import build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.resource.secret_sources import list_relatives
+from driftwarden.scan.resource.secret_holders import list_relatives
 from driftwarden.scan.resource.unread_secrets import mark_as_known, mask_possible_secrets
 from driftwarden.scan.snapshots.storage.document import MAX_SECRET_HASHES, StackSnapshot, parse_snapshot
 from driftwarden.secrets import MASK
@@ -86,8 +86,8 @@ class SecretHashes:
     def _load_relatives(self) -> None:
         state = self._scanner.state
         # Relatives share the redactor, so each tree of stacks is read only once.
-        source = ("hashes", state.ref.root)
-        if source in self._redactor.searched_sources:
+        holder = ("hashes", state.ref.root)
+        if holder in self._redactor.searched_holders:
             return
         try:
             for ref in list_relatives(state):
@@ -96,7 +96,7 @@ class SecretHashes:
             log.warning("The secret hashes of related stacks were not read, so more is masked: %s", error)
             self._has_unread_hashes = True
         if not self._has_unchecked_secrets:
-            self._redactor.searched_sources.add(source)
+            self._redactor.searched_holders.add(holder)
 
     def _load_relative(self, stack: StackId) -> None:
         snapshot = parse_snapshot(self._bucket.get_body(build_snapshot_key(stack)))

@@ -40,7 +40,7 @@ class TemplateChange:
     def __init__(self, resource_type: str, old: DeploymentSnapshot, new: DeploymentSnapshot) -> None:
         spec = get_declaration(resource_type) or ResourceType(name=resource_type)
         redeclared = _find_changed_keys(old.declarations, new.declarations)
-        derived = {name for name, sources in spec.derived_from.items() if redeclared.intersection(sources)}
+        derived = {name for name, inputs in spec.derived_from.items() if redeclared.intersection(inputs)}
         for name, field in spec.non_schema_fields.items():
             if redeclared.intersection((name, *field.derived_from)):
                 derived.add(name)

@@ -3,9 +3,9 @@
 A NoEcho value or a manually added password exists only in AWS. A copy of it in a selected resource can be
 masked only if the resource that identifies it as a secret is read too.
 
-Such a resource is a source. Those whose state shows a secret are read before the scan
-(`read_recorded_sources`). The others, and the stacks with the same root stack (relatives), are read
-afterwards, and only if the report has text that could be a secret (`read_other_sources`).
+Such a resource is a holder. Those whose state shows a secret are read before the scan
+(`read_recorded_holders`). The others, and the stacks with the same root stack (relatives), are read
+afterwards, and only if the report has text that could be a secret (`read_other_holders`).
 """
 
 from __future__ import annotations
@@ -35,12 +35,12 @@ MAX_EXTRA_READS: Final = 500
 """CloudFormation's limit of resources per stack. Larger stacks may not be readable in one invocation."""
 
 
-def read_recorded_sources(scanner: ResourceScanner, only: ResourceSelector) -> None:
+def read_recorded_holders(scanner: ResourceScanner, only: ResourceSelector) -> None:
     """Register the live secrets of unselected resources whose state has a mask, reference or credential."""
     _read(scanner, list(filter(_has_secrets, _list_unselected(scanner, only))))
 
 
-def read_other_sources(
+def read_other_holders(
     scanner: ResourceScanner, only: ResourceSelector, results: Sequence[ResourceScanResult]
 ) -> None:
     """Register the live secrets of related stacks and unselected resources, if `results` may hold one."""
@@ -66,10 +66,10 @@ def read_relatives(scanner: ResourceScanner) -> None:
     """Register the live secrets of the stacks with the same root stack, once per redactor."""
     ref = scanner.state.ref
     # The redactor remembers where it has already collected secrets.
-    sources = scanner.resolver.redactor.searched_sources
-    if ("live", ref.root) in sources:
+    searched = scanner.resolver.redactor.searched_holders
+    if ("live", ref.root) in searched:
         return
-    sources.add(("live", ref.root))
+    searched.add(("live", ref.root))
     try:
         for load_state in list_relatives(scanner.state).values():
             state = load_state()
