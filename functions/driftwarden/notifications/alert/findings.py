@@ -116,7 +116,7 @@ def _build_reported_details(finding: Finding, stored: StoredReport) -> dict[str,
     values = summarize_change("", get_sides(finding), max_elements=_MAX_LIST_ELEMENTS, names=SIDES)
     details = {to_snake(name): value for name, value in values.items() if name != "path"}
     details["severity"] = _shorten_dataclass(finding.severity)
-    details["source"] = finding.expected_from
+    details["expected_from"] = finding.expected_from
     url = stored.document.get_identifiers(finding).get("consoleUrl", "")
     if len(url) <= MAX_TEXT_LENGTH:  # A truncated link would be broken.
         details["console_url"] = url

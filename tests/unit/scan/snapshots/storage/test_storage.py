@@ -278,7 +278,7 @@ class TestStore:
         stamp = scan.describe_deployment().model_copy(update={"ended_acceptances": ("0",)})
         resources = {"It": scan.build_snapshot(deployment=stamp if deployment else None)}
         findings = [] if fields is None else [build_finding(**fields)]
-        monkeypatch.setattr(SnapshotStore, "_list_earlier_findings", lambda _: findings)
+        monkeypatch.setattr(SnapshotStore, "_list_earlier_findings", lambda *_: findings)
         result, report = run_store(fill_bucket(WITH_SECRET.model_copy(update={"resources": resources})), scan)
         assert (result.ended_acceptances, report.snapshot_reset, report.snapshot_id) == (ended, True, "")
 
