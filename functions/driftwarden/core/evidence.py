@@ -67,6 +67,7 @@ class Observation:
         pending_hash: For an addition that awaits a confirmation, the hash of the fields that it keeps.
         provisioned_by: `cc-api` if the resource is read through Cloud Control, or `sdk` for its own service.
         built_in_level: The severity before a rule overrode it.
+        built_in_reason: See `Severity`.
         is_provisional: Only scans during a deployment saw the finding.
         is_unproven: The comparison no longer reports the finding, but had no known value to compare with.
     """
@@ -81,6 +82,7 @@ class Observation:
     pending_hash: str = ""
     provisioned_by: str = "sdk"
     built_in_level: SeverityLevel | None = None
+    built_in_reason: str = ""
     is_provisional: bool = False
     is_unproven: bool = False
 

@@ -189,6 +189,7 @@ class Gap:
         fixable: Whether the user can clear it, for example with a permission. It then alerts and gives exit
             code 2 until it is acknowledged. Other gaps are only reported.
         fault: Its cause if other stacks can share that, such as `sqs is unavailable`.
+        has_reference: Whether it is not fixable, and its reason names a reference that is not resolved.
         write_only: Whether AWS never returns the value, as with a password.
         acknowledged_by: The ignore rule that covers a fixable gap, `WITHHELD_BY`, or "".
         potential_severity: How severe an edit at this path could be. Lists of gaps are sorted by it.
@@ -199,6 +200,7 @@ class Gap:
     reason: str = ""
     fixable: bool = False
     fault: Fault | None = field(default=None, compare=False)
+    has_reference: bool = field(default=False, compare=False)
     write_only: bool = field(default=False, compare=False)
     acknowledged_by: str = ""
     potential_severity: SeverityLevel = field(default=SeverityLevel.MEDIUM, compare=False)

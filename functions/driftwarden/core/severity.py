@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final
 
@@ -53,6 +53,15 @@ class Severity:
     controls: tuple[str, ...] = ()
     built_in_level: SeverityLevel | None = None
     """The level before a user's rule overrode it."""
+    built_in_reason: str = field(default="", compare=False)
+    """The reason without the notes of `add_note`, if there are any. Reports do not store it."""
+    is_stricter: bool = False
+    """The change makes the resource stricter than the template, so it may be containment or a fix."""
+
+    def add_note(self, note: str) -> Severity:
+        """Return the severity with a remark of this scan at the end of its reason."""
+        built_in_reason = self.built_in_reason or self.reason
+        return replace(self, reason=f"{self.reason}; {note}", built_in_reason=built_in_reason)
 
     @property
     def is_leaked_key(self) -> bool:

@@ -111,7 +111,7 @@ def _write(
             logical_id=logical_id,
             path=item.path,
             resource_type=types[logical_id],
-            title=summarize_for_log(types[logical_id], item.path, item.rule, item.reason),
+            title=summarize_for_log(types[logical_id], item.path, item.rating),
             severity=item.severity,
             plan_id=plan_id,
             **describe(logical_id),

@@ -40,6 +40,7 @@ class FindingChange:
 
     Attributes:
         reason: See `QueuedChange`, as for `title`, `rule` and `certainty`.
+        may_be_stricter: The value is stricter than the template, or that was not recorded.
         identities: The `Writer.key` of each writer, and `UNKNOWN_AUTHOR` if one cannot be named. An AWS
             service (see `Writer.is_service`) is left out, so it is never a new or a known author.
         tools: Those of `identities` that are a tool's role. No other author becomes known.
@@ -68,6 +69,7 @@ class FindingChange:
     title: str = ""
     reason: str = ""
     rule: str = ""
+    may_be_stricter: bool = False
     certainty: Certainty = "resource only"
     identities: tuple[str, ...] = ()
     tools: tuple[str, ...] = ()
@@ -268,6 +270,7 @@ class ChangeReader:
             title=sys.intern(self._find_ended_title(revision, value)),
             reason=sys.intern(value.reason),
             rule=sys.intern(value.rule),
+            may_be_stricter=value.is_stricter is not False,
             certainty=_get_certainty(revision),
             identities=_list_identities(revision),
             tools=_list_tools(revision),
@@ -304,7 +307,7 @@ class ChangeReader:
             return value.summary
         if revision.number == self._revisions.number or value.live_hash == finding.live_hash:
             return finding.description
-        return summarize_path(finding.type, parse_path(finding.path), value.rule, value.reason)
+        return summarize_path(finding.type, parse_path(finding.path), value.severity)
 
     def _summarize(self, revision: Revision) -> str:
         if revision.summary:

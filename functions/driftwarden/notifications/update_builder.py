@@ -66,7 +66,9 @@ def describe_transient(finding: TrackedFinding, value: ConfirmedValue) -> Tracke
         level=value.level,
         suppression=None,
         value=replace(finding.value, summary=""),
-        assessment=replace(finding.assessment, rule=value.rule, reason=value.reason),
+        assessment=replace(
+            finding.assessment, rule=value.rule, reason=value.reason, is_stricter=value.is_stricter
+        ),
         timeline=replace(finding.timeline, last_seen=value.seen_at),
         closure=Closure(end_note=end_note),
     )

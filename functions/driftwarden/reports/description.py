@@ -387,7 +387,7 @@ def describe_reason(severity: Severity, title: str = "") -> str:
     """Return why a finding has its severity, without what `title` or the values say."""
     reason = remove_filler(severity)
     if reason and title:
-        reason = find_further_reason(title, severity.rule, reason)
+        reason = find_further_reason(title, replace(severity, reason=reason))
     return shorten_middle(reason, _TEXT_LENGTH)
 
 

@@ -77,8 +77,7 @@ class _Change(NamedTuple):
 
 
 def _summarize_without_values(finding: Finding) -> str:
-    severity = finding.severity
-    sentence = summarize_path(finding.resource_type, finding.path, severity.rule, severity.reason)
+    sentence = summarize_path(finding.resource_type, finding.path, finding.severity)
     return f"{sentence}, and its values could not be shown"
 
 
@@ -108,7 +107,7 @@ def summarize_finding(finding: Finding) -> str:
         text = _describe_later_change(change, finding.expected_from)
     if others := _list_described_fields(finding)[1:]:
         text += f", and {len(others):,} more"
-    consequence = _format_reason(severity.rule, severity.reason)
+    consequence = _format_reason(severity)
     is_nested = any(isinstance(side, Mapping | list) for side in (change.expected, change.live))
     if consequence and (is_nested or _needs_consequence(severity)):
         return f"{consequence} ({text})"
@@ -118,7 +117,7 @@ def summarize_finding(finding: Finding) -> str:
 def _describe_without_change(finding: Finding) -> str:
     """Return the sentence for an unmanaged resource, an added child or an open port. Otherwise, return ""."""
     severity = finding.severity
-    consequence = _format_reason(severity.rule, severity.reason)
+    consequence = _format_reason(severity)
     if finding.path == (UNMANAGED_PATH,) or (severity.rule == "ADD-CHILD" and finding.expected is ABSENT):
         return consequence
     if severity.rule == "ADD-PUBLIC":
@@ -173,14 +172,15 @@ def _needs_consequence(severity: Severity) -> bool:
     return level.is_at_least(SeverityLevel.HIGH)
 
 
-def summarize_path(resource_type: str, path: Path, rule: str, reason: str) -> str:
+def summarize_path(resource_type: str, path: Path, severity: Severity) -> str:
     """Return the sentence for a finding whose values are not known, such as `Timeout drifted`."""
     if not path:
         return _describe_deletion(resource_type)
-    if rule in _PUBLIC_PORT_RULES and (ports := _describe_ports(_parse_traffic_rule(format_path(path)))):
+    ports = _describe_ports(_parse_traffic_rule(format_path(path)))
+    if ports and severity.rule in _PUBLIC_PORT_RULES:
         return f"{ports} open to the internet"
     text = f"{_format_path(remove_target(path))} drifted"
-    consequence = _format_reason(rule, reason)
+    consequence = _format_reason(severity)
     if not consequence:
         return text
     if path == (UNMANAGED_PATH,):
@@ -188,14 +188,14 @@ def summarize_path(resource_type: str, path: Path, rule: str, reason: str) -> st
     return f"{consequence} ({text})"
 
 
-def summarize_for_log(resource_type: str, printed_path: str, rule: str, reason: str) -> str:
+def summarize_for_log(resource_type: str, printed_path: str, severity: Severity) -> str:
     """Return a finding's title without its values, which must not get into the immutable event log.
 
     Examples:
         `versioning is disabled`, `Timeout drifted`, `port 22 is open to the internet`. The port is a part
         of the path.
     """
-    return remove_details(summarize_path(resource_type, parse_path(printed_path), rule, reason))
+    return remove_details(summarize_path(resource_type, parse_path(printed_path), severity))
 
 
 def format_name(name: str, fallback: str) -> str:
@@ -260,15 +260,16 @@ def remove_filler(severity: Severity) -> str:
     return _unwrap(reason)
 
 
-def find_further_reason(sentence: str, rule: str, reason: str) -> str:
+def find_further_reason(sentence: str, severity: Severity) -> str:
     """Return what a severity's reason adds to a finding's sentence, or "", so that a page says it once.
 
     For example, `versioning is disabled: overwritten data is lost` adds `overwritten data is lost` to a
     sentence that starts with `versioning is disabled`.
     """
+    reason = severity.reason
     clause = _END_OF_CLAUSE.split(reason)[0]
-    consequence = _format_reason(rule, reason) or clause
-    is_port = rule in _PUBLIC_PORT_RULES and "open to the internet" in sentence
+    consequence = _format_reason(severity) or clause
+    is_port = severity.rule in _PUBLIC_PORT_RULES and "open to the internet" in sentence
     is_deletion = clause.endswith(" was deleted") and sentence.endswith(" was deleted")
     if not (consequence in sentence or is_port or is_deletion):
         return reason
@@ -283,12 +284,12 @@ def _unwrap(rest: str) -> str:
     return rest
 
 
-def _format_reason(rule: str, reason: str) -> str:
+def _format_reason(severity: Severity) -> str:
     """Return the first clause of a severity's reason as a sentence, or "" if the change says more."""
-    clause = _END_OF_CLAUSE.split(reason)[0]
-    if rule in _VAGUE_RULES or clause.startswith("stricter"):
+    if severity.rule in _VAGUE_RULES or severity.is_stricter:
         return ""
-    if rule.startswith("ADD-"):
+    clause = _END_OF_CLAUSE.split(severity.reason)[0]
+    if severity.rule.startswith("ADD-"):
         clause = clause[:1].lower() + clause[1:].removesuffix(", open to the internet")
     return escape_controls(_REWORDINGS.get(clause, clause))
 
@@ -351,7 +352,7 @@ def _describe_open_port(finding: Finding) -> str:
         return ""
     if severity.rule in _PUBLIC_PORT_RULES:
         source = "the internet"
-    elif severity.rule == "P-SG-WIDE" and not severity.reason.startswith("stricter"):
+    elif severity.rule == "P-SG-WIDE" and not severity.is_stricter:
         source = _format_value(
             rule.get("CidrIp") or rule.get("CidrIpv6") or rule.get("SourceSecurityGroupId") or ABSENT
         )

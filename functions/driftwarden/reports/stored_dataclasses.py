@@ -30,6 +30,7 @@ JSON_KEY: Final = "json_key"
 _ALIASES: Final = {"resource_type": "type", "expected_from": "source"}
 _NOT_STORED: Final = {
     Finding: {"evidence"},
+    Severity: {"built_in_reason"},
     ResourceResult: {"hashed_paths", "lists", "unknown_paths", "withheld_paths"},
 }
 _OMITTED_VALUES: Final[dict[type, dict[str, Any]]] = {DriftPolicy: {"strict": False}}

@@ -230,7 +230,7 @@ def _format_gaps(report: StackReport, *, verbose: bool) -> Iterator[StyledLine]:
 def _format_unresolved_references(report: StackReport) -> Iterator[StyledLine]:
     """Name each reference that is not resolved, once for each resource, with what a revert does there."""
     for resource in report.resources:
-        reasons = (gap.reason for gap in resource.gaps if not gap.fixable and "{{resolve:" in gap.reason)
+        reasons = (gap.reason for gap in resource.gaps if gap.has_reference)
         for reason in dict.fromkeys(reasons):
             yield StyledLine(f"    ! {format_resource(resource)}: {escape_controls(reason)}", "warn")
 

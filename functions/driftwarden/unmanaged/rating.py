@@ -86,7 +86,7 @@ def select_differences(
             severity = item.severity
             if resource.may_be_in_stack:
                 severity = rater.rate_finding(result, item)
-                severity = replace(severity, reason=f"{severity.reason}; {_DOUBT}")
+                severity = severity.add_note(_DOUBT)
             expectation = Expectation(acceptance_scope=hash_scope(record, result.mask_path(item)))
             evidence = Evidence(expectation=expectation, observation=Observation())
             differences.append(

@@ -158,6 +158,25 @@ def test_finding_without_an_expected_value_can_be_accepted(stack: WatchedStack, 
     assert [alert["kind"] for alert in stack.scan()] == ["drift"]
 
 
+def test_finding_without_an_expected_value_keeps_its_whole_reason_and_one_note(stack: WatchedStack) -> None:
+    alert_edit(stack, "Ssh")
+    stack.objects[stack.ignore_file] = b'[[severity]]\npath = "*"\nlevel = "high"\nreason = "audit"\n'
+    stack.scan()
+    (finding,) = list_open(stack)
+    built_in, note = finding.assessment.reason.split("; ")
+    # Some built-in reasons have a semicolon, as in `...; the default is 5`.
+    key = next(key for key in stack.objects if key.startswith("findings/"))
+    stack.objects[key] = stack.objects[key].replace(built_in.encode(), b"first; second")
+
+    stack.hide("Ssh")
+    stack.scan()
+    stack.scan()
+    (finding,) = list_open(stack)
+    first, second, unverified, override = finding.assessment.reason.split("; ")
+    assert (first, second, override) == ("first", "second", note)
+    assert "cannot verify" in unverified
+
+
 def test_rule_covers_a_finding_without_an_expected_value_until_it_is_removed(stack: WatchedStack) -> None:
     alert_edit(stack, "Ssh")
     stack.objects[stack.ignore_file] = IGNORE_GROUP

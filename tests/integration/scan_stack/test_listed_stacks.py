@@ -464,6 +464,17 @@ def test_undo_of_a_high_edit_alerts_if_another_author_made_it(
         assert "Check that the undo was intended" not in text, "a closed port does no harm"
 
 
+def test_undo_asks_for_a_check_if_the_value_may_have_been_stricter(stacks: ListedStacks) -> None:
+    stacks.set_port("Shop", "OnCall")
+    stacks.scan()
+    objects = stacks.account.objects
+    for key in [key for key in objects if key.startswith("findings/")]:
+        objects[key] = objects[key].replace(b'"isStricter":false,', b"")  # As 0.9.0 stored it.
+    stacks.set_port("Shop", "Intruder", is_open=False)
+    (alert,) = stacks.scan()
+    assert "Check that the undo was intended" in alert["text"]
+
+
 def test_undo_of_possible_containment_asks_for_a_check(stacks: ListedStacks) -> None:
     stacks.set_timeout("Shop", 0, "OnCall")
     stacks.scan()

@@ -81,7 +81,8 @@ def test_text_does_not_repeat_why_an_author_is_missing() -> None:
 
 def test_open_port_keeps_its_title_without_its_values() -> None:
     path = ("SecurityGroupIngress", "udp:50-53:0.0.0.0/0")
-    sentence = summarize_path("AWS::EC2::SecurityGroup", path, "P-SG-OTHER", "port open to the internet")
+    severity = Severity(level=SeverityLevel.HIGH, rule="P-SG-OTHER", reason="port open to the internet")
+    sentence = summarize_path("AWS::EC2::SecurityGroup", path, severity)
     assert sentence == "UDP ports 50-53 are open to the internet"
 
 
@@ -125,7 +126,7 @@ def test_only_the_undo_of_possible_containment_can_do_harm(
     name: str, path: str, expected: Any, live: Any, can_harm: bool
 ) -> None:
     severity = rate(name, path, expected, live)
-    assert can_undo_do_harm(severity.rule, severity.reason) is can_harm
+    assert can_undo_do_harm(severity.rule, is_stricter=severity.is_stricter) is can_harm
 
 
 @pytest.mark.parametrize(

@@ -150,7 +150,7 @@ def test_hostile_names_and_values_are_left_out(text: str) -> None:
 
 def test_every_rule_gives_a_short_sentence() -> None:
     for rule in RULES:
-        sentence = remove_details(summarize_path("AWS::A::B", ("Name",), rule.id, rule.reason))
+        sentence = remove_details(summarize_path("AWS::A::B", ("Name",), rule.severity))
         assert re.fullmatch(r"[\w ,'/-]{10,70}", sentence), rule.id
 
 
@@ -169,4 +169,5 @@ def test_every_rule_gives_a_short_sentence() -> None:
 def test_further_reason_omits_what_the_sentence_says(
     sentence: str, rule: str, reason: str, further: str
 ) -> None:
-    assert find_further_reason(sentence, rule, reason) == further
+    severity = Severity(level=SeverityLevel.HIGH, rule=rule, reason=reason)
+    assert find_further_reason(sentence, severity) == further

@@ -219,7 +219,7 @@ def test_nested_stack_is_not_unsupported() -> None:
 
 def test_unresolved_reference_is_named_once_for_each_resource() -> None:
     reason = "{{resolve:ssm-secure:/a}} is never resolved. A revert keeps the live value"
-    gaps = tuple(Gap(path=(name,), reason=reason) for name in ("A", "B"))
+    gaps = tuple(Gap(path=(name,), reason=reason, has_reference=True) for name in ("A", "B"))
     resource: Any = ResourceResult(logical_id="Fn", resource_type="T", outcome=Outcome.CLEAN, gaps=gaps)
     report = StackReport(
         ref=StackRef("Shop", "eu-west-1", SourceKind.CDKD),

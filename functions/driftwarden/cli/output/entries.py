@@ -6,7 +6,6 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.core.model import Severity
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
 from driftwarden.reports.description import FindingDetails, to_sentence
@@ -16,20 +15,10 @@ def convert_tracked(
     finding_id: str, tracked: TrackedFinding, reported: Finding | None = None
 ) -> FindingDetails:
     """Convert a finding of a history. It has values only with `reported`, the same finding in a report."""
-    resource = tracked.resource_name
     if reported:
-        details = replace(FindingDetails.from_finding(reported), resource=resource)
+        details = replace(FindingDetails.from_finding(reported), resource=tracked.resource_name)
     else:
-        severity = Severity(
-            level=tracked.level, rule=tracked.assessment.rule, reason=tracked.assessment.reason
-        )
-        details = FindingDetails(
-            id=finding_id,
-            resource=resource,
-            path=tracked.path,
-            severity=severity,
-            summary=tracked.description,
-        )
+        details = tracked.to_details(finding_id)
     return add_history(details, tracked)
 
 

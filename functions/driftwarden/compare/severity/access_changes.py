@@ -11,7 +11,7 @@ from driftwarden.compare.rules.elements import to_plain_text
 from driftwarden.compare.severity.grants import classify_first_policy, classify_policies
 from driftwarden.compare.severity.managed_policies import classify_managed_policies
 from driftwarden.compare.severity.policies import Statement, extract_statements, is_allow
-from driftwarden.compare.severity.rule import build_severity
+from driftwarden.compare.severity.rule import build_stricter_severity
 from driftwarden.compare.severity.security_groups import classify_acl_entry, classify_egress, classify_ingress
 from driftwarden.compare.severity.trails import classify_selectors
 from driftwarden.core.difference import Difference
@@ -26,8 +26,8 @@ _TRAFFIC_CLASSIFIERS: Final = {
 }
 _INLINE_RULE_PATHS: Final = (("SecurityGroupIngress",), ("SecurityGroupEgress",))
 
-_MORE_TARGETS: Final = build_severity(
-    "A-ATTACH", SeverityLevel.MEDIUM, "stricter than the template: the policy restricts more accounts"
+_MORE_TARGETS: Final = build_stricter_severity(
+    "A-ATTACH", SeverityLevel.MEDIUM, "the policy restricts more accounts"
 )
 
 

@@ -30,12 +30,12 @@ UNKNOWN_EFFECT: Final = Concern("the revert's effect on access and data is not k
 UNREAD_GROUP: Final = Concern("the group's policies may deny access")
 
 
-def can_undo_do_harm(rule: str, reason: str) -> bool:
-    """Return whether an edit with this severity rule and reason may have been containment or a fix.
+def can_undo_do_harm(rule: str, *, is_stricter: bool) -> bool:
+    """Return whether an edit with this severity rule may have been containment or a fix.
 
     For example, a function's concurrency was set to zero. To close port 22 again does no harm.
     """
-    return reason.startswith("stricter") or not _SAFE_UNDO_RULE.match(rule)
+    return is_stricter or not _SAFE_UNDO_RULE.match(rule)
 
 
 def build_concern(severity: Severity) -> Concern:

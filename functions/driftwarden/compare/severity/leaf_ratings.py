@@ -15,6 +15,7 @@ from driftwarden.compare.severity.inference import infer_severity
 from driftwarden.compare.severity.leaf_changes import LeafChange, split_change, split_document
 from driftwarden.compare.severity.preparation import fill_default
 from driftwarden.compare.severity.retention import shortens_retention
+from driftwarden.compare.severity.rule import build_stricter_severity
 from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.rules.cosmetic import TAGS_RULE
 from driftwarden.compare.severity.size import rate_size
@@ -24,7 +25,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import Severity, SeverityLevel
 
 DEFAULT_SEVERITY: Final = Severity(level=SeverityLevel.MEDIUM, reason="behaviour may differ", rule="G5")
-_LONGER_RETENTION: Final = replace(DEFAULT_SEVERITY, reason="stricter than the template: data is kept longer")
+_LONGER_RETENTION: Final = build_stricter_severity(
+    DEFAULT_SEVERITY.rule, DEFAULT_SEVERITY.level, "data is kept longer"
+)
 _SAFEST: Final = {
     re.compile(r"(?i:true|enabled?)|[A-Z_]+", re.DOTALL): "OFF",  # A switch that is on, or a keyword
     re.compile(r"[A-Z_]+", re.DOTALL): "REQUIRED",  # A keyword, such as OPTIONAL

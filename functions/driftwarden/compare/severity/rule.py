@@ -110,3 +110,8 @@ def _matches_path(pattern: tuple[str, ...], path: Path) -> bool:
 def build_severity(rule: str, level: SeverityLevel, reason: str, controls: str = "") -> Severity:
     """Build a severity. `controls` are space-separated control ids, such as `EC2.13 CIS-5.3`."""
     return Severity(level=level, reason=reason, rule=rule, controls=_parse_control_ids(controls))
+
+
+def build_stricter_severity(rule: str, level: SeverityLevel, effect: str) -> Severity:
+    """Build the severity of a change that is stricter than the template, such as `data is kept longer`."""
+    return Severity(level=level, reason=f"stricter than the template: {effect}", rule=rule, is_stricter=True)

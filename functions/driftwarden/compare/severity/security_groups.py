@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from driftwarden.compare.severity.rule import build_severity
+from driftwarden.compare.severity.rule import build_severity, build_stricter_severity
 from driftwarden.compare.severity.values import is_masked, is_narrower, is_public_range, parse_number
 from driftwarden.core.model import Severity, SeverityLevel
 
@@ -43,9 +43,7 @@ _WIDER_ACL: Final = build_severity(
 )
 _METADATA: Final = build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")
 _NO_NEW_TRAFFIC: Final = replace(_METADATA, reason="allows no traffic that the template does not")
-_NARROWER: Final = build_severity(
-    "P-SG-WIDE", SeverityLevel.LOW, "stricter than the template: may block clients"
-)
+_NARROWER: Final = build_stricter_severity("P-SG-WIDE", SeverityLevel.LOW, "may block clients")
 _NARROWER_ACL: Final = replace(_NARROWER, rule=_WIDER_ACL.rule)
 _MAX_PORT: Final = 65535
 _ALL_PROTOCOLS: Final = "-1"

@@ -17,7 +17,7 @@ from driftwarden.compare.severity import triggers
 from driftwarden.compare.severity.inference import is_weakening
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.retention import shortens_retention
-from driftwarden.compare.severity.rule import build_severity
+from driftwarden.compare.severity.rule import build_severity, build_stricter_severity
 from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.stricter_names import is_stricter_by_name
 from driftwarden.compare.severity.values import is_masked, to_text
@@ -71,20 +71,19 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
     path = leaf.addition_path or leaf.path
     schema_prefix = _get_schema_prefix(resource_type, path)
     description = _describe_change(leaf, path, schema_prefix)
-    reason = f"stricter than the template: {description}"
 
     for rule in rules:
         if rule.when.is_one_way(after, before):
             if rule.id in _UNRANKED_RULES:
                 return build_severity(rule.id, SeverityLevel.MEDIUM, description)
-            return build_severity(rule.id, SeverityLevel.LOW, reason)
+            return build_stricter_severity(rule.id, SeverityLevel.LOW, description)
 
     # Users choose map keys and names, so their words cannot overrule a rule that matches the change.
     is_free_text = schema_prefix != path or (is_name(before) and is_name(after))
     is_doubtful = is_free_text and any(rule.when(before, after) for rule in rules)
     is_weaker = is_doubtful or is_weakening(leaf)
     if _is_safer_text(leaf) or (not is_weaker and is_stricter_by_name(leaf, resource_type)):
-        return build_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, reason)
+        return build_stricter_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, description)
     return None
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, TypeAlias
 
-from driftwarden.compare.severity.rule import build_severity
+from driftwarden.compare.severity.rule import build_severity, build_stricter_severity
 from driftwarden.compare.severity.values import is_masked
 from driftwarden.core.model import Severity, SeverityLevel
 from driftwarden.resources.spec.siblings import list_or_empty
@@ -17,8 +17,8 @@ from driftwarden.resources.spec.siblings import list_or_empty
 _FEWER_EVENTS: Final = build_severity(
     "L-TRAIL-CUT", SeverityLevel.HIGH, "some API activity may no longer be logged", "CloudTrail.1 CIS-3.1"
 )
-_MORE_EVENTS: Final = build_severity(
-    "L-TRAIL-CUT", SeverityLevel.LOW, "stricter than the template: the selected events are still logged"
+_MORE_EVENTS: Final = build_stricter_severity(
+    "L-TRAIL-CUT", SeverityLevel.LOW, "the selected events are still logged"
 )
 _MANAGEMENT: Final = ("eventCategory", "Equals", "Management")
 

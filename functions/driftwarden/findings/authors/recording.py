@@ -131,6 +131,7 @@ class _AuthorTracker:
             level=finding.level,
             rule=finding.assessment.rule,
             reason=finding.assessment.reason,
+            is_stricter=finding.assessment.is_stricter,
             seen_at=seen_at,
             author=author,
             rule_roles=roles,
@@ -232,7 +233,10 @@ class _AuthorTracker:
     def _describe_live_value(self, finding: TrackedFinding, revision: Revision) -> Revision:
         """Return an open finding's revision with what this scan knows. Rules can have changed."""
         revision = replace(revision, live_hash=finding.live_hash, author=finding.attribution.author)
-        revision = replace(revision, rule=finding.assessment.rule, reason=finding.assessment.reason)
+        assessment = finding.assessment
+        revision = replace(
+            revision, rule=assessment.rule, reason=assessment.reason, is_stricter=assessment.is_stricter
+        )
         if reported := self._reported.get(finding.key):
             revision = replace(
                 revision,

@@ -209,8 +209,7 @@ def _describe_end(history: FindingHistory, finding: TrackedFinding) -> str:
 def _build_title(finding: TrackedFinding) -> str:
     if finding.is_scan_health:
         return finding.description
-    assessment = finding.assessment
-    return summarize_for_log(finding.type, finding.path, assessment.rule, assessment.reason)
+    return summarize_for_log(finding.type, finding.path, finding.severity)
 
 
 def _format_line(history: FindingHistory, finding: TrackedFinding, time: str, event: EventType) -> str:

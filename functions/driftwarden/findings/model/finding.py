@@ -35,6 +35,7 @@ from driftwarden.findings.model.parts import (
     ValueDetails,
 )
 from driftwarden.reports.description import (
+    FindingDetails,
     ResourceName,
     describe_suppression,
 )
@@ -108,6 +109,7 @@ class ConfirmedValue:
     live_hash: HexHash
     rule: str = ""
     reason: str = ""
+    is_stricter: bool = False
     seen_at: Timestamp
     narrows: Count = 0
 
@@ -126,6 +128,7 @@ class Revision:
         end: The `FindingState` of an end other than an undo, such as `overwritten`. It has no author.
         level: The finding's severity. An override cannot lower it here.
         rule: The severity rule of a value, with its `reason`. Both are empty for an end.
+        is_stricter: See `Severity`. None for an end, or if it was not recorded.
         summary: The redacted sentence about a value that is gone, until that is sent or queued.
         author: None if it was not looked up.
         trusted_roles: The roles for which an ignore rule would hide the value.
@@ -141,6 +144,7 @@ class Revision:
     level: SeverityLevel
     rule: str = ""
     reason: str = ""
+    is_stricter: bool | None = None
     seen_at: Timestamp
     summary: str = ""
     author: Annotated[Author, StoredDataclass()] | None = None
@@ -149,6 +153,13 @@ class Revision:
     is_pending: bool = False
     can_wait: bool = False
     was_unnamed: bool = False
+
+    @property
+    def severity(self) -> Severity:
+        """The severity of a value."""
+        return Severity(
+            level=self.level, rule=self.rule, reason=self.reason, is_stricter=bool(self.is_stricter)
+        )
 
     @property
     def is_undo(self) -> bool:
@@ -261,7 +272,7 @@ class TrackedFinding:
             resource_type=self.type,
             path=parse_printed_path(PrintedPath(self.path)),
             kind=self.kind,
-            severity=Severity(level=self.level, reason=self.assessment.reason, rule=self.assessment.rule),
+            severity=self.severity,
             revertible=self.assessment.revertible,
             rule_roles=self.assessment.rule_roles,
             status=self.status,
@@ -274,8 +285,27 @@ class TrackedFinding:
             if self.logical_id == SCAN_FAILURE_ID:
                 return "the scan failed"
             return "not everything was compared"
-        return self.value.summary or summarize_path(
-            self.type, parse_path(self.path), self.assessment.rule, self.assessment.reason
+        return self.value.summary or summarize_path(self.type, parse_path(self.path), self.severity)
+
+    @property
+    def severity(self) -> Severity:
+        """The level with its rule and reason."""
+        assessment = self.assessment
+        return Severity(
+            level=self.level,
+            rule=assessment.rule,
+            reason=assessment.reason,
+            is_stricter=assessment.is_stricter,
+        )
+
+    def to_details(self, finding_id: str) -> FindingDetails:
+        """Return what outputs show of the finding, without its values and its `status`."""
+        return FindingDetails(
+            id=finding_id,
+            resource=self.resource_name,
+            path=self.path,
+            severity=self.severity,
+            summary=self.description,
         )
 
     @property

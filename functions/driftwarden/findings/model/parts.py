@@ -84,6 +84,7 @@ class Assessment:
     Attributes:
         rule: The id of the severity rule, such as `P-SG-ADMIN`. For a failed scan, the error's class.
         reason: The rule in words. The text contains no value.
+        is_stricter: See `Severity`.
         release: The release that last rated the finding, if known.
         is_drift: False for a value that is only listed in reports, because of the `undeclared` setting.
         revertible: A revert can restore the expected value.
@@ -94,6 +95,7 @@ class Assessment:
 
     rule: str = ""
     reason: str = ""
+    is_stricter: bool = False
     release: str = ""
     is_drift: bool = True
     revertible: bool = True

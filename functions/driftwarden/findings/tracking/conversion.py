@@ -121,6 +121,7 @@ def convert_finding(
         assessment=Assessment(
             rule=finding.severity.rule,
             reason=finding.severity.reason,
+            is_stricter=finding.severity.is_stricter,
             release=__version__,
             is_drift=counts_as_drift(finding, document.policy),
             revertible=finding.revertible,
@@ -192,6 +193,7 @@ def _convert_evidence(finding: Finding, document: ScanReport) -> TrackedEvidence
     observation = replace(
         evidence.observation,
         built_in_level=finding.severity.built_in_level,
+        built_in_reason=finding.severity.built_in_reason,
         is_provisional=bool(document.during_deployment),
     )
     return TrackedEvidence(

@@ -89,6 +89,7 @@ def add_value(finding: TrackedFinding, seen: TrackedFinding) -> TrackedFinding:
         live_hash=seen.live_hash,
         rule=seen.assessment.rule,
         reason=seen.assessment.reason,
+        is_stricter=seen.assessment.is_stricter,
         seen_at=seen.timeline.last_seen,
         narrows=_find_narrowed_revision(revisions.current, seen),
     )

@@ -105,12 +105,9 @@ def _apply_history(scan: ScanReport, history: FindingHistory) -> tuple[ScanRepor
 
 
 def _describe_ended(finding: Finding, tracked: TrackedFinding) -> FindingDetails:
-    return FindingDetails(
-        id="",  # No command acts on it any more.
-        resource=tracked.resource_name,
-        path=tracked.path,
+    return replace(
+        tracked.to_details(""),  # No command acts on it any more, so it needs no id.
         severity=finding.severity,
-        summary=tracked.description,
         seen_at=tracked.timeline.since,
         end_reason=tracked.end_reason or tracked.state,
         remains_live=tracked.closure.remains_live,

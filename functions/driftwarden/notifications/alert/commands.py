@@ -197,7 +197,7 @@ def _may_have_harmful_undo(update: Update) -> bool:
     if update.changes is None:
         return False
     undos = (change for change in update.changes.items if change.may_be_undo_by_other)
-    return any(can_undo_do_harm(undo.rule, undo.reason) for undo in undos)
+    return any(can_undo_do_harm(undo.rule, is_stricter=undo.may_be_stricter) for undo in undos)
 
 
 def _list_failure_steps(report: ScanReport, commands: StackCommands) -> list[NextStep]:

@@ -11,7 +11,7 @@ from pydantic.alias_generators import to_snake
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import Severity, StackId
+from driftwarden.core.model import StackId
 from driftwarden.findings.model.finding import SUPPRESSED_STATES, TrackedFinding
 from driftwarden.findings.model.parts import ValueDetails
 from driftwarden.findings.tracking.conversion import describe_value
@@ -44,9 +44,7 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
         type=finding.type,
         path=finding.path,
         summary=finding.value.summary or finding.assessment.reason,
-        severity=_shorten_dataclass(
-            Severity(level=finding.level, reason=finding.assessment.reason, rule=finding.assessment.rule)
-        ),
+        severity=_shorten_dataclass(finding.severity),
         state=finding.state,
         status=_shorten_dataclass(finding.status),
         is_author_late=finding.is_author_late,

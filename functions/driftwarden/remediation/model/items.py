@@ -10,7 +10,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, parse_printed_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.truncate import MAX_EXCERPT_LENGTH, format_excerpt
-from driftwarden.core.model import ABSENT, Path, SeverityLevel
+from driftwarden.core.model import ABSENT, Path, Severity, SeverityLevel
 from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.versioned import ExtensibleModel
@@ -66,7 +66,8 @@ class DependentChange(ExtensibleModel):
 class PlanItem(ExtensibleModel):
     """A change or removal that can be selected by its path.
 
-    `severity`, `rule`, `reason` and `summary` are those of its finding.
+    `severity`, `rule`, `reason` and `summary` are those of its finding, as is `isStricter`.
+    With `ratesWrite`, `severity` and `reason` are those of the write, which is worse than the drift.
     `fields` are the parts that the write changes in a list, an object or a long value, one line for each.
     `details` are further notes about the written value.
     `effects` are the consequences of the write that need no warning.
@@ -80,6 +81,8 @@ class PlanItem(ExtensibleModel):
     rule: str = ""
     reason: str = ""
     summary: str = ""
+    is_stricter: bool = False
+    rates_write: bool = False
     fields: tuple[str, ...] = ()
     details: tuple[str, ...] = ()
     effects: tuple[str, ...] = ()
@@ -114,6 +117,14 @@ class PlanItem(ExtensibleModel):
         if finding.path and needs_fields(finding.expected, finding.live, MAX_EXCERPT_LENGTH):
             fields["fields"] = tuple(map(str, describe_undo(write or finding)))
         return cls.model_validate({**_dump_change(finding), **fields})
+
+    @property
+    def rating(self) -> Severity:
+        """The severity with its rule, and with the finding's reason if the item has that."""
+        level = self.severity or SeverityLevel.MEDIUM
+        if self.rates_write:
+            return Severity(level=level, rule=self.rule, reason="")
+        return Severity(level=level, rule=self.rule, reason=self.reason, is_stricter=self.is_stricter)
 
     @property
     def live(self) -> Any:

@@ -193,16 +193,19 @@ class ItemBuilder:
             fields["details"] = (SNAPSHOT_LABEL,)
             is_worse_than_drift = rating.level.rank < finding.severity.level.rank
             if is_worse_than_drift:
-                fields.update(severity=rating.level, reason=rating.reason)
+                fields.update(severity=rating.level, reason=rating.reason, rates_write=True)
         return fields, consequences
 
     def _describe_drift(self, finding: Finding) -> dict[str, Any]:
-        return {
+        fields: dict[str, Any] = {
             "severity": finding.severity.level,
             "rule": finding.severity.rule,
             "reason": finding.severity.reason,
             "summary": summarize_finding(finding),
         }
+        if finding.severity.is_stricter:
+            fields["is_stricter"] = True
+        return fields
 
     def _describe_dependents(self, dependents: Sequence[Dependent]) -> dict[str, Any]:
         changes = []

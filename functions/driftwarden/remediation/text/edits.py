@@ -7,11 +7,10 @@ from typing import Final
 
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.core.model import Severity
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.plan.risks import needs_warning
-from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from driftwarden.reports.description import (
     Entry,
     FindingDetails,
@@ -30,13 +29,11 @@ _MAX_LINE_LENGTH: Final = 600
 
 def describe_item(resource: ResourceName, item: PlanItem, finding_id: str = "") -> FindingDetails:
     """Return the finding that a plan item undoes, without its values."""
-    # Such a reason rates the write instead of the edit, and the item's details say so.
-    reason = "" if item.reason.startswith(SNAPSHOT_LABEL) else item.reason
     return FindingDetails(
         id=finding_id,
         resource=resource,
         path=item.path,
-        severity=Severity(level=item.severity or SeverityLevel.MEDIUM, rule=item.rule, reason=reason),
+        severity=item.rating,
         summary=item.summary,
     )
 

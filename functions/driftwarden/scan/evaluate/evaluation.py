@@ -185,7 +185,7 @@ class StackEvaluator:
     def _rate(self, result: ResourceScanResult, difference: Difference) -> Severity:
         severity = self._rater.rate_finding(result, difference)
         for note in self._iter_notes(result, difference):
-            severity = replace(severity, reason=f"{severity.reason}; {note}")
+            severity = severity.add_note(note)
         return severity
 
     def _iter_notes(self, result: ResourceScanResult, difference: Difference) -> Iterator[str]:

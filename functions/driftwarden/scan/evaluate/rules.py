@@ -223,8 +223,8 @@ class RuleMatcher:
             return built_in
 
         override = in_force[-1]
-        reason = f"{built_in.reason}; {override.level.value} because: {override.reason}"
-        return replace(built_in, level=override.level, built_in_level=built_in.level, reason=reason)
+        severity = built_in.add_note(f"{override.level.value} because: {override.reason}")
+        return replace(severity, level=override.level, built_in_level=built_in.level)
 
 
 def _match_acceptances(candidate: RuleCandidate, acceptances: AcceptanceMatcher | None) -> Suppression | None:

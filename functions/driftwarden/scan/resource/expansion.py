@@ -16,7 +16,7 @@ from dataclasses import replace
 from typing import Any, TypeAlias
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.core.errors import StateError, ValueUnavailable
+from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Path, Properties, ResourceState, UnknownValue
 from driftwarden.core.property_paths import iter_leaves
@@ -93,7 +93,7 @@ class _Expander:
         return text
 
     def read_document(self) -> Mapping[str, Any]:
-        from driftwarden.state.template.parser import parse_document
+        from driftwarden.state.template.parser import TemplateError, parse_document
 
         is_inline = self.document_property not in self._expansion.s3_properties
         if is_inline:
@@ -103,8 +103,8 @@ class _Expander:
 
         try:
             document = parse_document(value)
-        except StateError as error:
-            raise ValueUnavailable(str(error).replace("The template", "the document").rstrip(".")) from error
+        except TemplateError as error:
+            raise ValueUnavailable(f"the document {error.problem}") from error
         if not isinstance(document, Mapping):
             raise ValueUnavailable("it is masked, unknown, or not a JSON or YAML object")
         if not is_inline:

@@ -179,6 +179,13 @@ class Redactor:
         """Return the path with its keys redacted."""
         return RedactedPath(map_path_keys(path, self.redact_text))
 
+    def redact_severity(self, severity: Severity) -> Severity:
+        """Redact both of a severity's reasons."""
+        severity = self.redact_reason(severity)
+        if not severity.built_in_reason:
+            return severity
+        return dataclasses.replace(severity, built_in_reason=self.redact_text(severity.built_in_reason))
+
     def redact_reason(self, item: _Reasoned) -> _Reasoned:
         """Redact the reason, which can include free text from a user. Unchanged objects stay shared."""
         reason = self.redact_text(item.reason)

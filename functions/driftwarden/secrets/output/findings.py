@@ -85,7 +85,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         expected_from=difference.expected_from,
         expected=expected,
         live=live,
-        severity=baseline.redactor.redact_reason(severity),
+        severity=baseline.redactor.redact_severity(severity),
         suppression=_redact_suppression(difference.suppression, baseline.redactor),
         revertible=difference.revertible and not (severity.is_leaked_key or difference.is_recorded_mask),
         since=difference.since,

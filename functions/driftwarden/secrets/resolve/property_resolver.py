@@ -217,7 +217,7 @@ class PropertyResolver:
         resolutions = [self._resolutions.get(token) for token in REFERENCE_PATTERN.findall(raw)]
         for resolution in resolutions:
             if isinstance(resolution, UnresolvedReference):
-                self.unresolved.add(resolution, path)
+                self.unresolved.add(resolution, path, is_token=True)
         values = [resolution for resolution in resolutions if isinstance(resolution, ResolvedReference)]
         if len(values) < len(resolutions):
             return None
@@ -257,11 +257,13 @@ class UnresolvedValues:
             problem = UnresolvedReference(cause=value.cause, reason=reason, fault=value.fault)
             self.add(problem, value.path, gap_reason=value.reason)
 
-    def add(self, problem: UnresolvedReference, path: Path, gap_reason: str = "") -> None:
+    def add(
+        self, problem: UnresolvedReference, path: Path, *, gap_reason: str = "", is_token: bool = False
+    ) -> None:
         """Record why a path cannot be compared, unless nobody can edit its value.
 
         A path keeps its first reason, but one that the user can fix replaces it. The gap has the
-        problem's reason, unless there is a `gap_reason`.
+        problem's reason, unless there is a `gap_reason`. With `is_token`, that reason names a token.
         """
         if not is_editable(self._type, path):
             return
@@ -269,7 +271,13 @@ class UnresolvedValues:
         fixable = problem.cause is NotComparedCause.REFUSED
         if fixable or path not in self.gaps:
             reason = gap_reason or problem.reason
-            self.gaps[path] = Gap(path=path, reason=reason, fixable=fixable, fault=problem.fault)
+            self.gaps[path] = Gap(
+                path=path,
+                reason=reason,
+                fixable=fixable,
+                fault=problem.fault,
+                has_reference=is_token and not fixable,
+            )
         if fixable:
             self.unavailable[path] = problem.is_unavailable and self.unavailable.get(path, True)
 

@@ -17,8 +17,8 @@ _MAX_NODES: Final = 500_000
 _MAX_CHARACTERS: Final = 8_000_000
 """CloudFormation accepts templates of up to 1 MB. These limits leave room for transforms and aliases."""
 
-_TOO_DEEP: Final = f"The template is nested more than {MAX_DEPTH} levels deep."
-_TOO_LARGE: Final = "The template is too large after its YAML aliases are expanded."
+_TOO_DEEP: Final = f"is nested more than {MAX_DEPTH} levels deep"
+_TOO_LARGE: Final = "is too large after its YAML aliases are expanded"
 
 QUESTION_MARK: Final = "\ufdd0"
 """A noncharacter that hides `?` from the YAML parser, which rejects `Name: ? done` (aws-cdk 21886)."""
@@ -33,7 +33,14 @@ _KEYWORDS: Final[Mapping[str, bool | None]] = {
 
 
 class TemplateError(StateUnreadable):
-    """A template is malformed or exceeds a limit."""
+    """A template is malformed or exceeds a limit.
+
+    `problem` is the message without its subject, such as `is too large`. It also fits other documents.
+    """
+
+    def __init__(self, message: str, problem: str = "is invalid") -> None:
+        super().__init__(message)
+        self.problem = problem
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -155,21 +162,21 @@ def _measure(document: Any) -> int:
             nodes += len(children)
             pending += [(child, depth + 1) for child in children]
         if depth > MAX_DEPTH:
-            raise TemplateError(_TOO_DEEP)
+            raise _build_document_error(_TOO_DEEP)
         if nodes > _MAX_NODES or characters > _MAX_CHARACTERS:
-            raise TemplateError(_TOO_LARGE)
+            raise _build_document_error(_TOO_LARGE)
     return characters + 3 * nodes  # About two quotation marks and a separator for each node.
 
 
 def _parse_text(text: str) -> Any:
     if len(text) > _MAX_CHARACTERS:
-        raise TemplateError(f"The template is longer than {_MAX_CHARACTERS:,} characters.")
+        raise _build_document_error(f"is longer than {_MAX_CHARACTERS:,} characters")
     # GetTemplate returns `?` for a byte order mark, as for any other non-ASCII character.
     text = text.lstrip("\ufeff?")
     try:
         return json.loads(text, parse_constant=str, strict=False)
     except RecursionError:
-        raise TemplateError(_TOO_DEEP) from None
+        raise _build_document_error(_TOO_DEEP) from None
     except ValueError:
         return _parse_lossy_yaml(text)
 
@@ -194,12 +201,12 @@ def _parse_yaml(text: str) -> Any:
         if root:
             document = _YamlBuilder(events).build(root, 0)
         if any(isinstance(event, yaml.CollectionStartEvent) for event in events):
-            raise TemplateError("The template contains more than one YAML document.")
+            raise _build_document_error("contains more than one YAML document")
     except (yaml.YAMLError, UnicodeError) as error:
         position = ""
         if mark := getattr(error, "problem_mark", None):
             position = f" at line {mark.line + 1}, column {mark.column + 1}"
-        raise TemplateError(f"The template is not valid JSON or YAML{position}.") from None
+        raise _build_document_error(f"is not valid JSON or YAML{position}") from None
     return document
 
 
@@ -219,7 +226,7 @@ class _YamlBuilder:
         import yaml
 
         if depth > MAX_DEPTH:
-            raise TemplateError(_TOO_DEEP)
+            raise _build_document_error(_TOO_DEEP)
         if isinstance(event, yaml.AliasEvent):
             if event.anchor not in self._anchors:
                 raise _build_error(event, "an undefined or recursive alias")
@@ -263,7 +270,7 @@ class _YamlBuilder:
                 raise _build_error(key_events["<<"], "a merge of a value that is not a map")
             self._merged_keys += 1 + len(merged_map) + len(fields)
             if self._merged_keys > _MAX_NODES:
-                raise TemplateError(_TOO_LARGE)
+                raise _build_document_error(_TOO_LARGE)
             fields = {**merged_map, **fields}
         return fields
 
@@ -272,8 +279,12 @@ def _get_text(event: Any) -> str:
     return str(event.value).replace(QUESTION_MARK, "?")
 
 
+def _build_document_error(problem: str) -> TemplateError:
+    return TemplateError(f"The template {problem}.", problem)
+
+
 def _build_error(event: Any, problem: str) -> TemplateError:
-    return TemplateError(f"The template has {problem} at line {event.start_mark.line + 1}.")
+    return _build_document_error(f"has {problem} at line {event.start_mark.line + 1}")
 
 
 def _parse_scalar(event: Any) -> Any:

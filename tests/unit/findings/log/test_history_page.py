@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from driftwarden.core.model import Severity, SeverityLevel
 from driftwarden.findings.log.recent import load_recent_events
 from driftwarden.reports.sentence import summarize_for_log
 from tests.support.findings.events import NOW, add_event, render_history, render_hostile_history
@@ -137,4 +138,5 @@ def test_huge_object_does_not_displace_the_others(bucket: MemoryBucket) -> None:
     ],
 )
 def test_title_needs_no_values(path: str, rule: str, reason: str, title: str) -> None:
-    assert summarize_for_log("AWS::SQS::Queue", path, rule, reason) == title
+    severity = Severity(level=SeverityLevel.HIGH, rule=rule, reason=reason)
+    assert summarize_for_log("AWS::SQS::Queue", path, severity) == title

@@ -183,6 +183,8 @@ def test_harmful_write_has_the_severity_of_that_edit() -> None:
     (change,) = planned.step.changes
     assert change.severity in ("critical", "high")
     assert [risk.severity for risk in planned.risks if SNAPSHOT_LABEL in risk.reason] == [change.severity]
+    # The reason of the write must not become the title of the edit in the event log.
+    assert (SNAPSHOT_LABEL in change.reason, change.rating.reason) == (True, "")
 
 
 @pytest.mark.parametrize("template", [{"DelaySeconds": 0}, {}])

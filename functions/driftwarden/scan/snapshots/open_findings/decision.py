@@ -16,7 +16,7 @@ A finding without a path reports a deleted resource.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
@@ -24,7 +24,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import ABSENT, UNKNOWN, Outcome, Path, Severity
+from driftwarden.core.model import ABSENT, UNKNOWN, Outcome, Path
 from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher
@@ -186,8 +186,8 @@ class FindingDecider:
         else:
             seen = finding.evidence.observation or Observation()
             level = seen.built_in_level or finding.level
-            reason = finding.assessment.reason.split("; ")[0]  # It ends with notes, which are added again.
-            severity = Severity(level=level, reason=reason, rule=finding.assessment.rule)
+            reason = seen.built_in_reason or finding.assessment.reason  # The notes are added again.
+            severity = replace(finding.severity, level=level, reason=reason)
         return self.evidence.build_retained(case, severity)
 
 
