@@ -46,10 +46,7 @@ _INVALID_ID: Final = re.compile("Malformed|Validation|InvalidParameter|InvalidRe
 
 
 def read_resource(
-    record: ResourceState,
-    access: ReadAccess,
-    siblings: Mapping[str, ResourceState],
-    resolved_properties: Properties | None = None,
+    record: ResourceState, access: ReadAccess, siblings: Mapping[str, ResourceState]
 ) -> ReadResult:
     """Read a resource from AWS. Shorthand for `run_read(create_read_context(...))`.
 
@@ -57,12 +54,11 @@ def read_resource(
         record: The resource's state entry.
         access: Region, clients and rate limiter for the requests.
         siblings: The stack's resources by logical id.
-        resolved_properties: Template properties with dynamic references resolved.
 
     Returns:
         The live properties, or a result that marks the resource as deleted, unsupported or unreadable.
     """
-    return run_read(create_read_context(record, access, siblings, resolved_properties))
+    return run_read(create_read_context(record, access, siblings))
 
 
 def create_read_context(
