@@ -23,6 +23,7 @@ from tests.support.handlers.change_events import ChangeEventHarness, make_write_
 from tests.support.handlers.fleet import ACCOUNTS, OWN_READER_ARN, SECRET, FleetHarness, build_role_arn
 from tests.support.handlers.scanner import ScannerHarness, build_state_key
 from tests.support.memory.memory_aws import build_client_error
+from tests.support.scan.cloudtrail_records import build_lookup_response
 
 MEMBER = ACCOUNTS[0]
 
@@ -71,8 +72,7 @@ class EventFleet(FleetHarness):
         start = format_timestamp(request["StartTime"])
         self.windows.append(f"{request['StartTime']:%T}-{request['EndTime']:%T}")
         records = (r for r in self.history if r["awsRegion"] == region and r["eventTime"] >= start)
-        events = [{"CloudTrailEvent": json.dumps(record)} for record in records]
-        return {"Events": events} | ({"NextToken": "more"} if self.is_endless else {})
+        return build_lookup_response(records) | ({"NextToken": "more"} if self.is_endless else {})
 
     def log_write(self, service: str = "sqs", minutes: float = 50, **fields: Any) -> None:
         """Add a write that names no resource, this many minutes after the last run."""

@@ -6,12 +6,10 @@ import json
 import re
 import shlex
 from datetime import UTC, datetime, timedelta
-from typing import Any
 
 import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.findings.authors.recording import MAX_REVISIONS
@@ -56,9 +54,6 @@ class Shop:
         )
         self.fleet = MemoryFleet(self.account, monkeypatch)
         self.fleet.fields = {"connections": {"hasGate": True}}
-        self._records: list[tuple[datetime, Record]] = []
-        self._call = self.account.call
-        monkeypatch.setattr(self.account, "call", self._intercept)
         self.run()
 
     def run(self, minutes: int = 60) -> str:
@@ -97,16 +92,8 @@ class Shop:
         self.log(build_function_update("api"), role, late)
 
     def log(self, record: Record, role: str, late: int = 0) -> None:
-        now = datetime.now(UTC)
-        record |= {"userIdentity": build_role_session(role, ACCOUNT), "eventTime": format_timestamp(now)}
-        self._records.append((now + timedelta(minutes=late), record))
-
-    def _intercept(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
-        if operation != "LookupEvents":
-            return self._call(operation, request)
-        start = format_timestamp(request["StartTime"])
-        logged = [record for at, record in self._records if at <= datetime.now(UTC)]
-        return {"Events": [{"CloudTrailEvent": json.dumps(r)} for r in logged if r["eventTime"] >= start]}
+        record |= {"userIdentity": build_role_session(role, ACCOUNT)}
+        self.fleet.cloudtrail.log(record, timedelta(minutes=late))
 
 
 @pytest.fixture

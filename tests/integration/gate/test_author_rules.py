@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from datetime import UTC, datetime
 from typing import Any
 
@@ -12,7 +11,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from tests.support.gate.actions import approve_and_execute
 from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import ACCOUNT
-from tests.support.scan.cloudtrail_records import build_record, build_role_session
+from tests.support.scan.cloudtrail_records import build_lookup_response, build_record, build_role_session
 
 RULE = '[[ignore]]\nlogical_id = "Orders"\npath = "VisibilityTimeout"\nby = "Tuner"\nreason = "tuning"\n'
 
@@ -32,7 +31,7 @@ def _edit_and_scan(
 
     def intercept(operation: str, arguments: dict[str, Any]) -> Any:
         if operation == "LookupEvents":
-            return {"Events": [{"CloudTrailEvent": json.dumps(record)}]}
+            return build_lookup_response([record])
         return respond(operation, arguments)
 
     monkeypatch.setattr(gate.calls, "before", intercept)

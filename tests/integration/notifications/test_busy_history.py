@@ -20,7 +20,7 @@ def test_status_names_the_region_until_a_run_reads_it(fleet: Shops, monkeypatch:
     )
 
     def add_page(operation: str, request: dict[str, Any]) -> dict[str, Any]:
-        return call(operation, request) | ({"NextToken": "more"} if operation == "LookupEvents" else {})
+        return call(operation, request) | ({"NextToken": "0"} if operation == "LookupEvents" else {})
 
     with monkeypatch.context() as patch:
         patch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)

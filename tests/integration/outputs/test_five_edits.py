@@ -22,6 +22,7 @@ import os
 import re
 from collections import defaultdict
 from datetime import UTC, datetime, timedelta
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -30,13 +31,13 @@ from moto.iam.models import AWSManagedPolicy, iam_backends
 from moto.moto_api._internal import mock_random
 
 import send_digest.handler
-from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.version import __version__
 from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.clients import get_client
 from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import ACCOUNT
+from tests.support.memory.memory_cloudtrail import MemoryCloudTrail
 from tests.support.notifications.digests import CONTEXT, run_page_function
 from tests.support.scan.cloudtrail_records import build_record, build_role_session
 
@@ -59,7 +60,8 @@ class Shop:
     def __init__(self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         self.gate = gate
         self.outputs: dict[str, list[str]] = defaultdict(list)
-        self._records: list[dict[str, Any]] = []
+        self._cloudtrail = MemoryCloudTrail()
+        self._event_numbers = count()
         self._answer = gate.calls.before
         monkeypatch.setattr(gate.calls, "before", self._intercept)
 
@@ -102,10 +104,9 @@ class Shop:
         """Log a write. `session` is a role and a session name, such as `Admin/ann@example.com`."""
         role, name = session.split("/")
         record = build_record(service, operation, request)
-        record["eventID"] = f"event-{len(self._records)}"
+        record["eventID"] = f"event-{next(self._event_numbers)}"
         record["userIdentity"] = build_role_session(role, ACCOUNT, name)
-        record["eventTime"] = format_timestamp(datetime.now(UTC))
-        self._records.insert(0, record)
+        self._cloudtrail.log(record)
 
     def scan(self) -> dict[str, Any]:
         wait(30)
@@ -137,9 +138,7 @@ class Shop:
 
     def _intercept(self, operation: str, request: dict[str, Any]) -> Any:
         if operation == "LookupEvents":
-            start = format_timestamp(request["StartTime"])
-            records = [record for record in self._records if record["eventTime"] >= start]
-            return {"Events": [{"CloudTrailEvent": json.dumps(record)} for record in records]}
+            return self._cloudtrail.look_up_events(request)
         if operation == "Publish":
             self._collect_message(request)
         return self._answer(operation, request)

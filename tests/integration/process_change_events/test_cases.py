@@ -18,6 +18,7 @@ from tests.support.cases.loading import Case, for_each_case
 from tests.support.memory.cloudtrail_fleet import configure_change_events
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
+from tests.support.memory.memory_cloudtrail import MemoryCloudTrail
 from tests.support.memory.tool_estate import MemoryAccount, Resource
 from tests.support.scan.cloudtrail_records import build_record
 
@@ -71,7 +72,7 @@ class EventAccount(MemoryAccount):
         super().__init__(monkeypatch)
         self.case = case
         self.queues: dict[str, list[str]] = {"changes": [], "scans": []}
-        self._history: list[dict[str, Any]] = []
+        self._cloudtrail = MemoryCloudTrail()
         self.deploy("App", **case.stack)
 
     def run_schedule(self) -> bool:
@@ -85,9 +86,8 @@ class EventAccount(MemoryAccount):
     def make_call(self) -> list[dict[str, Any]]:
         """Record the case's call, process the waiting change events, and return the requests for scans."""
         clock.advance(timedelta(seconds=5))
-        now = format_timestamp(datetime.now(UTC))
-        record = build_record("", "", {}) | COMMON_FIELDS | {"eventTime": now} | self.case.event
-        self._history.append(record)
+        record = build_record("", "", {}) | COMMON_FIELDS | self.case.event
+        self._cloudtrail.log(record)
         self.denies_lookups = self.case.is_history_denied
         if self.case.is_forwarded and record["eventName"] not in FREQUENT_RUNTIME_OPERATIONS:
             event = {"account": ACCOUNT, "detail": record}
@@ -123,21 +123,11 @@ class EventAccount(MemoryAccount):
         return deepcopy(dict(self.case.responses[operation]))
 
     def _look_up_events(self, request: dict[str, Any]) -> list[dict[str, Any]]:
-        events = []
-        for record in self._history:
-            event = {
-                "EventId": record["eventID"],
-                "EventSource": record["eventSource"],
-                "EventName": record["eventName"],
-                "EventTime": datetime.fromisoformat(record["eventTime"]),
-                "ReadOnly": json.dumps(record["readOnly"]),
-                "CloudTrailEvent": json.dumps(record),
-            }
-            filters = request.get("LookupAttributes", ())
-            is_match = all(event.get(item["AttributeKey"]) == item["AttributeValue"] for item in filters)
-            if is_match and event["EventTime"] >= request["StartTime"]:
-                events.append(event)
-        return events
+        """Apply the request's attribute. The call is not indexed by resource name."""
+        if request["LookupAttributes"] != [{"AttributeKey": "ReadOnly", "AttributeValue": "false"}]:
+            return []
+        events = self._cloudtrail.look_up_events(request)["Events"]
+        return [event for event in events if not json.loads(event["CloudTrailEvent"])["readOnly"]]
 
 
 @pytest.fixture

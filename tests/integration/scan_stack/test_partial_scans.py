@@ -22,6 +22,7 @@ from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from driftwarden.state.lock import LockStatus
 from scan_stack.partial import MAX_POSTPONEMENTS
 from tests.support.handlers.partial_scan_stack import SECRET, STATE_PREFIX, PartialScanStack, make_write, shop
+from tests.support.scan.cloudtrail_records import build_lookup_response
 
 __all__ = ["shop"]
 
@@ -299,7 +300,7 @@ def test_change_event_names_the_author_before_event_history_has_it(
         }
 
     real = BaseClient._make_api_call
-    history = {"Events": [{"CloudTrailEvent": json.dumps(make_record("earlier", 1))}] * has_history}
+    history = build_lookup_response([make_record("earlier", 1)] * has_history)
     monkeypatch.setattr(
         BaseClient, "_make_api_call", lambda *call: history if call[1] == "LookupEvents" else real(*call)
     )

@@ -28,7 +28,7 @@ from tests.support.gate.step_functions import (
     RUN,
     FakeServiceError,
     FakeStepFunctions,
-    make_cloudtrail_event,
+    look_up_starts,
 )
 from tests.support.handlers.context import build_context
 from tests.support.handlers.scanner import ScannerHarness
@@ -86,9 +86,7 @@ class ApiCallRecorder:
         if operation == "Invoke":
             return {"StatusCode": 202}
         if operation == "LookupEvents":
-            return {
-                "Events": [{"CloudTrailEvent": make_cloudtrail_event(*item)} for item in self.trail.items()]
-            }
+            return look_up_starts(self.trail)
         return self.states.handle_request(operation, arguments)
 
     @property

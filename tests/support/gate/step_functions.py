@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any, Final
+
+from tests.support.scan.cloudtrail_records import build_lookup_response
 
 ACCOUNT: Final = "123456789012"
 EXECUTIONS: Final = f"arn:aws:states:us-east-1:{ACCOUNT}:execution:Driftwarden"
@@ -94,7 +97,12 @@ class FakeStepFunctions:
         return {"ResponseMetadata": {"HTTPStatusCode": 200}}
 
 
-def make_cloudtrail_event(execution: str, user: str) -> str:
-    """Return a CloudTrail StartExecution event by `user`, as JSON."""
-    identity = {"type": "IAMUser", "arn": f"arn:aws:iam::{ACCOUNT}:user/{user}"}
-    return json.dumps({"responseElements": {"executionArn": execution}, "userIdentity": identity})
+def look_up_starts(users: Mapping[str, str]) -> dict[str, Any]:
+    """Return the response of LookupEvents for StartExecution. `users` has a user's name by execution ARN."""
+    return build_lookup_response(
+        {
+            "responseElements": {"executionArn": execution},
+            "userIdentity": {"type": "IAMUser", "arn": f"arn:aws:iam::{ACCOUNT}:user/{user}"},
+        }
+        for execution, user in users.items()
+    )

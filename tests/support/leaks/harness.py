@@ -35,7 +35,7 @@ from tests.support.gate.step_functions import (
     RUN,
     FakeServiceError,
     FakeStepFunctions,
-    make_cloudtrail_event,
+    look_up_starts,
 )
 from tests.support.handlers.context import build_context
 from tests.support.handlers.deployed import DeployedHandlers
@@ -265,7 +265,7 @@ class LeakHarness:
             "ListSecretVersionIds": lambda _: {"Versions": [{"VersionId": "0" * 32}]},
             "GetParameter": self._get_parameter,
             "GetParameters": self._deny_batch,
-            "LookupEvents": self._lookup_events,
+            "LookupEvents": lambda _: look_up_starts(self.trail),
         }
         if operation == "Publish":
             bodies = json.loads(params["Message"]) if "MessageStructure" in params else {}
@@ -278,11 +278,6 @@ class LeakHarness:
             return handlers[operation](params)
         response = self.states.handle_request(operation, dict(params))
         return NotImplemented if response is None else response
-
-    def _lookup_events(self, params: Mapping[str, Any]) -> Any:
-        return {
-            "Events": [{"CloudTrailEvent": make_cloudtrail_event(*entry)} for entry in self.trail.items()]
-        }
 
     def _get_resource(self, params: Mapping[str, Any]) -> Any:
         live = self.live.get(params["Identifier"])

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
+from copy import deepcopy
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
 
-from driftwarden.core.formatting.timestamps import format_timestamp
 from process_change_events.handler import handler as process_changes
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import MemoryFleet
@@ -17,7 +17,6 @@ from tests.support.scan.cloudtrail_records import Record
 
 HISTORY_DELAY = timedelta(minutes=15)
 _BATCH_WINDOW = timedelta(minutes=1)
-_PAGE_SIZE = 50
 
 
 def configure_change_events(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -39,7 +38,6 @@ class CloudTrailFleet(MemoryFleet):
     def __init__(self, account: MemoryAccount, monkeypatch: pytest.MonkeyPatch, *, has_events: bool) -> None:
         super().__init__(account, monkeypatch)
         self._has_events = has_events
-        self._history: list[tuple[datetime, str]] = []
         self._changes: list[tuple[datetime, str]] = []
         self._scans: list[str] = []
         self._call_account = account.call
@@ -54,11 +52,11 @@ class CloudTrailFleet(MemoryFleet):
 
     def log_write(self, record: Record) -> None:
         """Log a write that has just happened."""
-        now = datetime.now(UTC).replace(microsecond=0)
-        record = {**record, "eventTime": format_timestamp(now)}
-        self._history.insert(0, (now, json.dumps(record)))
+        record = deepcopy(record)
+        self.cloudtrail.log(record, HISTORY_DELAY)
         if self._has_events:
-            self._changes.append((now + _BATCH_WINDOW, json.dumps({"account": ACCOUNT, "detail": record})))
+            due = datetime.fromisoformat(record["eventTime"]) + _BATCH_WINDOW
+            self._changes.append((due, json.dumps({"account": ACCOUNT, "detail": record})))
 
     def wait_until(self, end: datetime) -> None:
         """Advance the clock, and process change events and postponed scans as they become due."""
@@ -77,22 +75,9 @@ class CloudTrailFleet(MemoryFleet):
 
     def _call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         response = self._call_account(operation, request)
-        if operation == "LookupEvents":
-            return self._look_up_events(request)
         if operation == "SendMessage" and request["QueueUrl"] == "scans":
             self._scans.append(request["MessageBody"])
         if operation == "SendMessage" and request["QueueUrl"] == "changes":
             due = datetime.now(UTC) + timedelta(seconds=request["DelaySeconds"]) + _BATCH_WINDOW
             self._changes.append((due, request["MessageBody"]))
         return response
-
-    def _look_up_events(self, request: dict[str, Any]) -> dict[str, Any]:
-        end = min(request["EndTime"], datetime.now(UTC) - HISTORY_DELAY)
-        events = [
-            {"CloudTrailEvent": text} for at, text in self._history if request["StartTime"] <= at <= end
-        ]
-        start = int(request.get("NextToken", 0))
-        page: dict[str, Any] = {"Events": events[start : start + _PAGE_SIZE]}
-        if start + _PAGE_SIZE < len(events):
-            page["NextToken"] = str(start + _PAGE_SIZE)
-        return page

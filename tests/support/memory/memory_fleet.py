@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import json
+from copy import deepcopy
 from datetime import UTC, datetime, timedelta
 from typing import Any
-from uuid import uuid4
 
 import pytest
 
 from coordinate_fleet.handler import handler as coordinate
-from driftwarden.core.formatting.timestamps import format_timestamp
 from tests.support import clock
+from tests.support.memory.memory_cloudtrail import MemoryCloudTrail
 from tests.support.memory.tool_estate import MemoryAccount
 from tests.support.scan.cloudtrail_records import Record
 
@@ -28,19 +28,19 @@ class MemoryFleet:
 
     def __init__(self, account: MemoryAccount, monkeypatch: pytest.MonkeyPatch) -> None:
         self.account = account
+        self.cloudtrail = MemoryCloudTrail()
         self.table: dict[str, Any] = {"name": "all", "source": "cloudformation", "regions": ["us-east-1"]}
         self.fields: dict[str, Any] = {
             "connections": {"changesQueue": "changes", "alertsQueue": "alerts", "hasGate": True}
         }
         self._alerts: list[Alert] = []
-        self._writes: list[tuple[datetime, dict[str, str]]] = []
         self._queue: list[tuple[timedelta, str]] = []  # Each message has its remaining delay.
         call = account.call
 
         def intercept(operation: str, request: dict[str, Any]) -> dict[str, Any]:
             response = call(operation, request)
             if operation == "LookupEvents":
-                return {"Events": [event for at, event in self._writes if at >= request["StartTime"]]}
+                return self.cloudtrail.look_up_events(request)
             if operation == "GetQueueUrl":
                 return {"QueueUrl": request["QueueName"]}
             if operation == "SendMessage" and request["QueueUrl"] == "alerts":
@@ -69,16 +69,12 @@ class MemoryFleet:
 
     def record_writes(self, **operations: str) -> None:
         """Add a call to event history for each service, so that a scheduled run reads that service."""
-        now = datetime.now(UTC)
         for service, name in operations.items():
-            event = {"EventId": str(uuid4()), "EventSource": f"{service}.amazonaws.com", "EventName": name}
-            self._writes.append((now, event))
+            self.cloudtrail.log_summary(service, name)
 
     def log_write(self, record: Record) -> None:
         """Add a whole record to event history, which names the author of a write that has just happened."""
-        now = datetime.now(UTC)
-        text = json.dumps({**record, "eventTime": format_timestamp(now)})
-        self._writes.append((now, {"CloudTrailEvent": text}))
+        self.cloudtrail.log(deepcopy(record))
 
     def receive_alerts(self) -> list[Alert]:
         """Return the alerts since the last call."""

@@ -14,6 +14,7 @@ from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
 from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.secrets.by_value.redact import Redactor
+from tests.support.reports.memory_bucket import MemoryBucket
 
 R = TypeVar("R", bound=Facts)
 
@@ -31,8 +32,8 @@ class MemorySender:
         self.published: list[dict[str, Any]] = []
         self.failing: tuple[str, ...] = ()
         self.unsubscribed: tuple[str, ...] = ()
-        self._objects: dict[str, tuple[bytes, str]] = {}
-        self.bucket = Mock(get=self._objects.get, put=Mock(side_effect=self._put))
+        self._bucket = MemoryBucket()
+        self.bucket = Mock(get=self._bucket.get, put=Mock(side_effect=self._put))
         sns = Mock(publish=self._publish)
         sns.get_paginator.return_value.paginate = self._list_subscriptions
         self.context = SenderContext(
@@ -50,14 +51,13 @@ class MemorySender:
         key = "scope"
         if isinstance(facts, FindingHistory):
             key = build_history_key(facts.stack_id)
-        self._objects[key] = (facts.to_json_bytes(), "etag")
+        self._bucket.objects[key] = facts.to_json_bytes()
         return locate_facts(self.bucket, key, facts, "").load()
 
-    def _put(self, key: str, body: bytes, **_: str) -> str:
+    def _put(self, key: str, body: bytes, **condition: str) -> str:
         if key.startswith(self.failing):
             raise PublishError("PutObject failed.")
-        self._objects[key] = (body, "etag")
-        return "etag"
+        return self._bucket.put(key, body, **condition)
 
     def _publish(self, **request: Any) -> None:
         if request["TopicArn"].endswith(self.failing):

@@ -6,6 +6,8 @@ Scaling User Guide, and otherwise the API references with CloudTrail's lower-cas
 
 from __future__ import annotations
 
+import json
+from collections.abc import Iterable
 from typing import Any
 from uuid import uuid4
 
@@ -58,3 +60,8 @@ def build_service_update(service: str, cluster: str = "shop", **request: Any) ->
 
 def build_group_update(group: str, **request: Any) -> Record:
     return build_record("autoscaling", "UpdateAutoScalingGroup", {"autoScalingGroupName": group, **request})
+
+
+def build_lookup_response(records: Iterable[Record]) -> dict[str, Any]:
+    """Return a response of LookupEvents that has no next page."""
+    return {"Events": [{"CloudTrailEvent": json.dumps(record)} for record in records]}

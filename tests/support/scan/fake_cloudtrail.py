@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import json
 import math
+from collections.abc import Iterator
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any, cast
@@ -20,6 +20,7 @@ from driftwarden.scan.cloudtrail.marks import RegionMarks
 from tests.support.findings.timelines import make_drifted
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reports.builders import make_report
+from tests.support.scan.cloudtrail_records import build_lookup_response
 
 ACCOUNT = "111122223333"
 URL = "https://sqs.us-east-1.amazonaws.com/111122223333/orders"
@@ -53,11 +54,28 @@ class FakeCloudTrail:
         if isinstance(page, Exception):
             raise page
         more = {"NextToken": str(number + 1)} if rest or key in self.endless else {}
-        return {"Events": [{"CloudTrailEvent": json.dumps(item)} for item in page], **more}
+        return build_lookup_response(page) | more
+
+    def get_paginator(self, operation: str) -> FakeCloudTrail:
+        assert operation == "lookup_events"
+        return self
+
+    def paginate(self, **arguments: Any) -> Iterator[Any]:
+        page = self.lookup_events(**arguments)
+        yield page
+        if "NextToken" in page:
+            yield from self.paginate(**arguments | {"NextToken": page["NextToken"]})
+
+    @property
+    def clients(self) -> Clients:
+        return cast(Clients, SimpleNamespace(account_id=ACCOUNT, retrying_client=self._get_client))
+
+    def _get_client(self, service: str, region: str = "") -> FakeCloudTrail:
+        assert service == "cloudtrail"
+        return self
 
     def open(self) -> EventHistory:
-        clients = cast(Clients, SimpleNamespace(account_id=ACCOUNT, retrying_client=lambda *_: self))
-        return EventHistory(clients, self.deadline, lambda: self.marks)
+        return EventHistory(self.clients, self.deadline, lambda: self.marks)
 
     def create_finder(self, resource: ResourceState = ORDERS, since: str = "", **fields: Any) -> AuthorFinder:
         """Return a finder for a cdkd stack that was deployed at 10:00, and last scanned at `since`."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
@@ -12,7 +11,7 @@ import pytest
 from driftwarden.core.errors import IdentityUnknown, NotAllowed
 from driftwarden.gate.approver_policy import ApproverPolicy
 from driftwarden.gate.identity import look_up_execution_caller, parse_identity
-from tests.support.memory.memory_aws import build_client_error
+from tests.support.scan.fake_cloudtrail import DENIED, FakeCloudTrail
 from tests.support.tables import table
 
 STS = "arn:aws:sts::111122223333:assumed-role"
@@ -138,63 +137,40 @@ def test_only_configured_approvers_count(allowed: list[str], accepted: bool) -> 
         check(policy, make_user("ann"), make_session("Leads", "bob"))
 
 
-class FakeCloudTrail:
-    """Fake CloudTrail that returns two pages and records the request."""
-
-    def __init__(self, *events: dict[str, Any], error: Exception | None = None) -> None:
-        self.pages: list[dict[str, Any]] = [
-            {"Events": []},
-            {"Events": [{"CloudTrailEvent": json.dumps(e)} for e in events]},
-        ]
-        self.error = error
-        self.request: dict[str, Any] = {}
-
-    def retrying_client(self, service: str) -> FakeCloudTrail:
-        assert service == "cloudtrail"
-        return self
-
-    def get_paginator(self, name: str) -> FakeCloudTrail:
-        assert name == "lookup_events"
-        return self
-
-    def paginate(self, **requested: Any) -> list[dict[str, Any]]:
-        self.request = requested
-        if self.error:
-            raise self.error
-        return self.pages
-
-
 def make_event(execution: str, identity: dict[str, Any]) -> dict[str, Any]:
     return {"responseElements": {"executionArn": execution}, "userIdentity": identity}
 
 
 def test_caller_is_matched_by_execution_arn() -> None:
     denied = {"responseElements": None, "userIdentity": make_user("eve")}
-    trail: Any = FakeCloudTrail(
-        denied, make_event(f"{EXECUTION}2", make_user("eve")), make_event(EXECUTION, make_user("ann"))
+    trail = FakeCloudTrail(
+        EventName=[
+            [],
+            [denied, make_event(f"{EXECUTION}2", make_user("eve")), make_event(EXECUTION, make_user("ann"))],
+        ]
     )
-    assert look_up_execution_caller(trail, EXECUTION, NOW) == make_user("ann")
-    assert trail.request["StartTime"] < NOW < trail.request["EndTime"]
+    assert look_up_execution_caller(trail.clients, EXECUTION, NOW) == make_user("ann")
+    assert trail.requests[0]["StartTime"] < NOW < trail.requests[0]["EndTime"]
 
 
 def test_repeated_start_does_not_change_caller() -> None:
     """StartExecution succeeds for both callers, and CloudTrail lists the newest event first."""
-    trail: Any = FakeCloudTrail(
-        make_event(EXECUTION, make_user("eve")), make_event(EXECUTION, make_user("ann"))
+    trail = FakeCloudTrail(
+        EventName=[[], [make_event(EXECUTION, make_user("eve")), make_event(EXECUTION, make_user("ann"))]]
     )
-    assert look_up_execution_caller(trail, EXECUTION, NOW) == make_user("ann")
+    assert look_up_execution_caller(trail.clients, EXECUTION, NOW) == make_user("ann")
 
 
 @pytest.mark.parametrize(
     "trail",
     [
         FakeCloudTrail(),
-        FakeCloudTrail(error=build_client_error("AccessDenied", "LookupEvents", message="no")),
+        FakeCloudTrail(EventName=[DENIED]),
     ],
 )
-def test_missing_event_or_failed_lookup_raises(trail: Any) -> None:
+def test_missing_event_or_failed_lookup_raises(trail: FakeCloudTrail) -> None:
     with pytest.raises(IdentityUnknown):
-        look_up_execution_caller(trail, EXECUTION, NOW)
+        look_up_execution_caller(trail.clients, EXECUTION, NOW)
 
 
 def test_identity_without_arn_raises() -> None:

@@ -17,6 +17,7 @@ from driftwarden.findings.schedule import is_scan_due
 from tests.support import clock
 from tests.support.cloudformation.account import REGION, Account
 from tests.support.memory.memory_aws import build_client_error
+from tests.support.scan.cloudtrail_records import build_lookup_response
 
 SECRET = "Zq7c41be09d3f5a8x2Lm6Tt0"
 OTHER_QUEUE = "https://sqs.us-east-1.amazonaws.com/123456789012/mail"
@@ -47,7 +48,7 @@ class Shop:
             self.requests.append(params)
             if isinstance(self.response, Exception):
                 raise self.response
-            return {"Events": [{"CloudTrailEvent": json.dumps(r)} for r in self.records], **self.response}
+            return build_lookup_response(self.records) | self.response
 
         patch.setattr(BaseClient, "_make_api_call", call)
         patch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
