@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import io
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 from botocore.awsrequest import AWSResponse
 
 from driftwarden.aws.clients import Clients
+from tests.support.raw_body import RawBody
 
 Put = Callable[..., None]
 
@@ -31,7 +31,7 @@ class S3FaultInjector:
         body = b"" if operation == "HeadBucket" else _build_error_body(code, message)
 
         def respond(request: Any, **_: Any) -> AWSResponse:
-            raw = _Raw(body)
+            raw = RawBody(body)
             response_headers = {
                 "content-type": "application/xml",
                 "x-amz-request-id": "TX1",
@@ -74,11 +74,6 @@ class S3FaultInjector:
 
     def _s3_clients(self) -> list[Any]:
         return [self._clients.retrying_client("s3"), self._clients.single_attempt_client("s3")]
-
-
-class _Raw(io.BytesIO):
-    def stream(self, **_: Any) -> Iterator[bytes]:
-        yield self.read()
 
 
 def _build_error_body(code: str, message: str) -> bytes:

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import io
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any
 
@@ -24,6 +23,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.validation import MalformedResponseError, create_validating_session
 from driftwarden.core.errors import ConfigurationError
 from tests.support.cli.runner import use_fake_credentials
+from tests.support.raw_body import RawBody
 
 HttpResponse = tuple[int, dict[str, str], bytes]
 
@@ -37,11 +37,6 @@ IDENTITY = (
     b"<GetCallerIdentityResponse><GetCallerIdentityResult><Account>123456789012</Account><Arn>a</Arn>"
     b"</GetCallerIdentityResult></GetCallerIdentityResponse>"
 )
-
-
-class RawBody(io.BytesIO):
-    def stream(self, **_: Any) -> Iterator[bytes]:
-        yield self.read()
 
 
 @pytest.fixture

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator
-from io import BytesIO
+from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock, patch
@@ -31,6 +30,7 @@ from tests.support.gate.builders import (
     make_step,
 )
 from tests.support.gate.plans import NOW
+from tests.support.raw_body import RawBody
 from tests.support.reports.memory_bucket import MemoryBucket
 from tests.support.tables import table
 
@@ -41,13 +41,6 @@ MACHINES = {
 
 CALLER = "arn:aws:iam::1:user/ann"
 KEYS = {"aws_access_key_id": "x", "aws_secret_access_key": "x"}
-
-
-class RawResponse(BytesIO):
-    """A response body with urllib3's interface."""
-
-    def stream(self, *_: Any, **__: Any) -> Iterator[bytes]:
-        yield self.read()
 
 
 class FakeService:
@@ -162,7 +155,7 @@ def test_retried_start_reuses_execution_name() -> None:
             raise ConnectionClosedError(endpoint_url=request.url)
         payload = {"executionArn": "arn:run", "startDate": 1} if len(sent) == 2 else {"status": "SUCCEEDED"}
         response = json.dumps({"output": json.dumps({"plan": {}}), **payload}).encode()
-        return AWSResponse(request.url, 200, {}, RawResponse(response))
+        return AWSResponse(request.url, 200, {}, RawBody(response))
 
     client.meta.events.register("before-send.sfn", lose_first_response)
     clients: Any = SimpleNamespace(retrying_client=lambda name: client, caller_arn=CALLER)

@@ -7,9 +7,7 @@ under test goes through botocore's parsers.
 from __future__ import annotations
 
 import base64
-import io
 import json
-from collections.abc import Iterator
 from datetime import UTC, datetime
 from functools import cache
 from pathlib import Path
@@ -35,6 +33,7 @@ from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.paths import SHARED
+from tests.support.raw_body import RawBody
 from tests.support.sweeps import build_type_cases
 
 SHARED_RECORDINGS = SHARED / "golden" / "readers"
@@ -188,11 +187,6 @@ def _read_unmodified(type_name: str, number: int) -> ReadResult:
 def _get_sts_operation() -> OperationModel:
     client = Clients(region="us-east-1").retrying_client("sts")
     return client.meta.service_model.operation_model("GetCallerIdentity")
-
-
-class RawBody(io.BytesIO):
-    def stream(self, **_: Any) -> Iterator[bytes]:
-        yield self.read()
 
 
 def serialize_response(model: OperationModel, response: dict[str, Any]) -> tuple[dict[str, str], bytes]:

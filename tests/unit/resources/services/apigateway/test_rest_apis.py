@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import DeletedResource, ReadFailure, UnsupportedResource
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 PARENT = {"RestApiId": "a1"}
 STAGE = "AWS::ApiGateway::Stage"
@@ -21,14 +21,9 @@ CHILDREN = [
 ]
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_reads_account_settings(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigateway:GetAccount"] = {"cloudwatchRoleArn": "arn:role"}
-    assert get_properties(read("AWS::ApiGateway::Account", "account")) == {"CloudWatchRoleArn": "arn:role"}
+    assert assert_live(read("AWS::ApiGateway::Account", "account")) == {"CloudWatchRoleArn": "arn:role"}
 
 
 @pytest.mark.parametrize(
@@ -55,7 +50,7 @@ def test_unconfigured_child_has_empty_values(
     responses: StubResponses, read: ResourceReader, kind: str, operation: str, expected: dict[str, Any]
 ) -> None:
     responses[f"apigateway:{operation}"] = {}
-    assert get_properties(read(kind, "x", PARENT)) == {"RestApiId": "a1", **expected}
+    assert assert_live(read(kind, "x", PARENT)) == {"RestApiId": "a1", **expected}
 
 
 @pytest.mark.parametrize(("kind", "operation"), CHILDREN)
@@ -96,7 +91,7 @@ def test_stage_settings_have_cloudformation_names(responses: StubResponses, read
         "canarySettings": {"percentTraffic": 5.0, "stageVariableOverrides": {"colour": "blue"}},
         "variables": {"colour": "red"},
     }
-    result = get_properties(read(STAGE, "prod", PARENT))
+    result = assert_live(read(STAGE, "prod", PARENT))
     assert result["AccessLogSetting"] == {"DestinationArn": "arn:logs", "Format": "$context"}
     assert result["CanarySetting"] == {"PercentTraffic": 5.0, "StageVariableOverrides": {"colour": "blue"}}
     assert result["Variables"] == {"colour": "red"}
@@ -117,7 +112,7 @@ def test_reads_only_declared_method_settings(responses: StubResponses, read: Res
         {"ResourcePath": "/", "HttpMethod": "POST", "ThrottlingBurstLimit": 5, "MetricsEnabled": True},
         {"LoggingLevel": "ERROR"},
     ]
-    result = get_properties(read(STAGE, "prod", {**PARENT, "MethodSettings": declared}))
+    result = assert_live(read(STAGE, "prod", {**PARENT, "MethodSettings": declared}))
     assert result["MethodSettings"] == [
         {"ResourcePath": "/*", "HttpMethod": "*", "MetricsEnabled": True},
         {"ResourcePath": "/orders", "HttpMethod": "GET", "LoggingLevel": "OFF"},
@@ -133,7 +128,7 @@ def test_a_method_is_named_by_its_composite_id(responses: StubResponses, read: R
         "authorizerId": "left-over",
         "methodIntegration": {"type": "AWS_PROXY", "timeoutInMillis": 5},
     }
-    assert get_properties(read(METHOD, "a1|r1|GET")) == {
+    assert assert_live(read(METHOD, "a1|r1|GET")) == {
         "RestApiId": "a1",
         "ResourceId": "r1",
         "HttpMethod": "GET",
@@ -151,7 +146,7 @@ def test_an_authorized_method_names_its_authorizer(
     responses: StubResponses, read: ResourceReader, kind: str
 ) -> None:
     responses["apigateway:GetMethod"] = {"authorizationType": kind, "authorizerId": "auth"}
-    assert get_properties(read(METHOD, "a1|r1|GET"))["AuthorizerId"] == "auth"
+    assert assert_live(read(METHOD, "a1|r1|GET"))["AuthorizerId"] == "auth"
 
 
 def test_malformed_method_id_is_unsupported(responses: StubResponses, read: ResourceReader) -> None:
@@ -178,7 +173,7 @@ def test_uncaptured_method_uses_template_format(responses: StubResponses, read: 
         "methodResponses": METHOD_RESPONSES,
     }
     template: dict[str, Any] = {"Integration": {}, "MethodResponses": []}
-    result = get_properties(read(METHOD, "a1|r1|GET", template, captured=False))
+    result = assert_live(read(METHOD, "a1|r1|GET", template, captured=False))
     assert result["Integration"] == {
         "Type": "AWS",
         "IntegrationHttpMethod": "POST",
@@ -202,7 +197,7 @@ def test_null_mapping_template_is_read_as_empty(responses: StubResponses, read: 
         "Type": "MOCK",
         "IntegrationResponses": [{"StatusCode": "200", "ResponseTemplates": {"application/json": ""}}],
     }
-    live = get_properties(read(METHOD, "a1|r1|OPTIONS", {"Integration": declared}, captured=False))
+    live = assert_live(read(METHOD, "a1|r1|OPTIONS", {"Integration": declared}, captured=False))
     assert live["Integration"] == declared
 
 
@@ -219,5 +214,5 @@ def test_undeclared_method_settings_without_effect_are_omitted(
 ) -> None:
     off = {"loggingLevel": "OFF", "metricsEnabled": False, "throttlingRateLimit": 10000.0}
     responses["apigateway:GetStage"] = {"methodSettings": {"*/*": off | of_all, "orders/GET": off | of_one}}
-    settings = get_properties(read(STAGE, "prod", PARENT)).get("MethodSettings", [])
+    settings = assert_live(read(STAGE, "prod", PARENT)).get("MethodSettings", [])
     assert [setting["HttpMethod"] for setting in settings] == methods

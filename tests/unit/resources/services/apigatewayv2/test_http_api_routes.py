@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import DeletedResource, ReadFailure, UnsupportedResource
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 PARENT = {"ApiId": "a1"}
 INTEGRATION = "AWS::ApiGatewayV2::Integration"
@@ -17,17 +17,12 @@ AUTHORIZER = "AWS::ApiGatewayV2::Authorizer"
 KINDS = [(INTEGRATION, "GetIntegration"), (ROUTE, "GetRoute"), (AUTHORIZER, "GetAuthorizer")]
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 @pytest.mark.parametrize("kind", ["AWS", "AWS_PROXY", "HTTP", "HTTP_PROXY"])
 def test_an_integration_with_a_backend_has_a_uri(
     responses: StubResponses, read: ResourceReader, kind: str
 ) -> None:
     responses["apigatewayv2:GetIntegration"] = {"IntegrationType": kind}
-    assert get_properties(read(INTEGRATION, "i1", PARENT)) == {
+    assert assert_live(read(INTEGRATION, "i1", PARENT)) == {
         "ApiId": "a1",
         "IntegrationType": kind,
         "IntegrationUri": "",
@@ -38,7 +33,7 @@ def test_an_integration_with_a_backend_has_a_uri(
 
 def test_a_mock_integration_has_no_uri(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigatewayv2:GetIntegration"] = {"IntegrationType": "MOCK", "IntegrationUri": "left-over"}
-    assert "IntegrationUri" not in get_properties(read(INTEGRATION, "i1", PARENT))
+    assert "IntegrationUri" not in assert_live(read(INTEGRATION, "i1", PARENT))
 
 
 FLAT = {"append:header.a": "v", "overwrite:statuscode": "403", "overwrite:header.b": "true"}
@@ -47,7 +42,7 @@ FLAT = {"append:header.a": "v", "overwrite:statuscode": "403", "overwrite:header
 def read_response_parameters(responses: StubResponses, read: ResourceReader, declared: Any) -> Any:
     responses["apigatewayv2:GetIntegration"] = {"ResponseParameters": {"200": FLAT}}
     template = PARENT if declared is None else {**PARENT, "ResponseParameters": {"200": declared}}
-    return get_properties(read(INTEGRATION, "i1", template))["ResponseParameters"]["200"]
+    return assert_live(read(INTEGRATION, "i1", template))["ResponseParameters"]["200"]
 
 
 def test_response_mappings_are_a_list_in_order_of_destination(
@@ -95,7 +90,7 @@ def test_flat_template_map_stays_flat(responses: StubResponses, read: ResourceRe
 
 def test_an_open_route_has_no_authorizer(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigatewayv2:GetRoute"] = {"RouteKey": "GET /", "AuthorizerId": "left-over"}
-    assert get_properties(read(ROUTE, "r1", PARENT)) == {
+    assert assert_live(read(ROUTE, "r1", PARENT)) == {
         "ApiId": "a1",
         "RouteKey": "GET /",
         "Target": "",
@@ -108,14 +103,14 @@ def test_an_authorized_route_names_authorizer_and_scopes(
     responses: StubResponses, read: ResourceReader
 ) -> None:
     responses["apigatewayv2:GetRoute"] = {"AuthorizationType": "JWT", "AuthorizerId": "auth"}
-    result = get_properties(read(ROUTE, "r1", PARENT))
+    result = assert_live(read(ROUTE, "r1", PARENT))
     assert result["AuthorizerId"] == "auth"
     assert result["AuthorizationScopes"] == []
 
 
 def test_jwt_authorizer_omits_request_fields(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigatewayv2:GetAuthorizer"] = {"AuthorizerType": "JWT", "AuthorizerUri": "left-over"}
-    assert get_properties(read(AUTHORIZER, "x", PARENT)) == {
+    assert assert_live(read(AUTHORIZER, "x", PARENT)) == {
         "ApiId": "a1",
         "AuthorizerType": "JWT",
         "Name": "",
@@ -131,7 +126,7 @@ def test_request_authorizer_omits_jwt_fields(responses: StubResponses, read: Res
         "EnableSimpleResponses": False,
         "JwtConfiguration": {"Issuer": "left-over"},
     }
-    assert get_properties(read(AUTHORIZER, "x", PARENT)) == {
+    assert assert_live(read(AUTHORIZER, "x", PARENT)) == {
         "ApiId": "a1",
         "AuthorizerType": "REQUEST",
         "Name": "lambda",

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
-from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import DeletedResource, ReadFailure, UnsupportedResource
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 API = "AWS::ApiGatewayV2::Api"
 STAGE = "AWS::ApiGatewayV2::Stage"
@@ -21,14 +19,9 @@ ALL_PROTOCOL_FIELDS = {
 }
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_an_http_api_has_no_selection_expressions(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigatewayv2:GetApi"] = {**ALL_PROTOCOL_FIELDS, "ProtocolType": "HTTP"}
-    assert get_properties(read(API, "a1")) == {
+    assert assert_live(read(API, "a1")) == {
         "Name": "shop",
         "Description": "",
         "ProtocolType": "HTTP",
@@ -39,7 +32,7 @@ def test_an_http_api_has_no_selection_expressions(responses: StubResponses, read
 
 def test_a_websocket_api_has_no_cors(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigatewayv2:GetApi"] = {**ALL_PROTOCOL_FIELDS, "ProtocolType": "WEBSOCKET"}
-    assert get_properties(read(API, "a1")) == {
+    assert assert_live(read(API, "a1")) == {
         "Name": "shop",
         "Description": "",
         "ProtocolType": "WEBSOCKET",
@@ -51,12 +44,12 @@ def test_a_websocket_api_has_no_cors(responses: StubResponses, read: ResourceRea
 
 def test_missing_cors_reads_as_empty(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigatewayv2:GetApi"] = {"ProtocolType": "HTTP"}
-    assert get_properties(read(API, "a1"))["CorsConfiguration"] == {}
+    assert assert_live(read(API, "a1"))["CorsConfiguration"] == {}
 
 
 def test_a_stage_takes_its_api_from_the_template(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigatewayv2:GetStage"] = {"StageName": "prod", "DeploymentId": "d9"}
-    assert get_properties(read(STAGE, "prod", {"ApiId": "a1"})) == {
+    assert assert_live(read(STAGE, "prod", {"ApiId": "a1"})) == {
         "ApiId": "a1",
         "StageName": "prod",
         "AutoDeploy": False,
@@ -67,7 +60,7 @@ def test_a_stage_takes_its_api_from_the_template(responses: StubResponses, read:
 
 def test_reads_deployment_id_only_if_declared(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigatewayv2:GetStage"] = {"StageName": "prod", "DeploymentId": "d9"}
-    result = get_properties(read(STAGE, "prod", {"ApiId": "a1", "DeploymentId": "d1"}))
+    result = assert_live(read(STAGE, "prod", {"ApiId": "a1", "DeploymentId": "d1"}))
     assert result["DeploymentId"] == "d9"
 
 

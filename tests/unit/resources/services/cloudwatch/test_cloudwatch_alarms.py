@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import DeletedResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 NAME = "errors"
 ALARM = "AWS::CloudWatch::Alarm"
@@ -24,13 +24,8 @@ def alarm(responses: StubResponses) -> Any:
     return responses
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_a_plain_alarm_has_placeholders_and_no_state(alarm: Any, read: ResourceReader) -> None:
-    assert get_properties(read(ALARM, NAME)) == {
+    assert assert_live(read(ALARM, NAME)) == {
         "AlarmName": NAME,
         "AlarmDescription": "",
         "ActionsEnabled": True,
@@ -69,7 +64,7 @@ def test_response_without_list_is_unreadable(responses: StubResponses, read: Res
 @pytest.mark.parametrize("code", ["ResourceNotFoundException", "ResourceNotFound"])
 def test_tags_that_are_not_found_are_left_out(alarm: Any, read: ResourceReader, code: str) -> None:
     alarm.add_error("cloudwatch:ListTagsForResource", code)
-    assert "Tags" not in get_properties(read(ALARM, NAME))
+    assert "Tags" not in assert_live(read(ALARM, NAME))
 
 
 def test_throttled_tag_call_is_unreadable(alarm: Any, read: ResourceReader) -> None:

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import LiveResource, ReadFailure
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 ID = "eu-central-1_AbCdEfGhI"
 POOL = "AWS::Cognito::UserPool"
@@ -25,13 +25,8 @@ def pool(responses: StubResponses) -> Any:
     return responses
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_a_plain_pool_has_the_defaults_of_the_service(pool: Any, read: ResourceReader) -> None:
-    result = get_properties(read(POOL, ID))
+    result = assert_live(read(POOL, ID))
     configured = {name: value for name, value in result.items() if value not in ("", [], {})}
     assert configured == {
         "UserPoolName": "customers",
@@ -49,7 +44,7 @@ def test_converts_schema_and_tags(pool: Any, read: ResourceReader) -> None:
     pool["cognito-idp:DescribeUserPool"]["UserPool"].update(
         SchemaAttributes=schema, UserPoolTags={"team": "web", "aws:x": "y"}
     )
-    result = get_properties(read(POOL, ID))
+    result = assert_live(read(POOL, ID))
     assert result["Schema"] == schema
     assert result["UserPoolTags"] == {"team": "web"}
 
@@ -61,7 +56,7 @@ def test_second_factors_are_listed_in_a_fixed_order(pool: Any, read: ResourceRea
         "SmsMfaConfiguration": {},
         "WebAuthnConfiguration": {"RelyingPartyId": "example.com", "UserVerification": "required"},
     }
-    result = get_properties(read(POOL, ID))
+    result = assert_live(read(POOL, ID))
     assert result["EnabledMfas"] == ["SMS_MFA", "SOFTWARE_TOKEN_MFA", "EMAIL_OTP"]
     assert result["EmailAuthenticationMessage"] == "code"
     assert result["EmailAuthenticationSubject"] == "hello"
@@ -71,7 +66,7 @@ def test_second_factors_are_listed_in_a_fixed_order(pool: Any, read: ResourceRea
 
 def test_omits_disabled_software_token_factor(pool: Any, read: ResourceReader) -> None:
     pool["cognito-idp:GetUserPoolMfaConfig"] = {"SoftwareTokenMfaConfiguration": {"Enabled": False}}
-    assert get_properties(read(POOL, ID))["EnabledMfas"] == []
+    assert assert_live(read(POOL, ID))["EnabledMfas"] == []
 
 
 @pytest.mark.parametrize("operation", ["DescribeUserPool", "GetUserPoolMfaConfig"])

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import DeletedResource, ReadFailure
 from tests.support.memory.memory_aws import build_client_error
-from tests.support.resources.responses import ResourceReader, StubResponses
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 NAME = "orders"
 ARN = f"arn:aws:dynamodb:eu-central-1:111122223333:table/{NAME}"
@@ -56,15 +56,10 @@ def provisioned_table(table: Any) -> Any:
     return table
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_on_demand_limits_are_divided_between_table_index_and_replica(
     table: Any, read: ResourceReader
 ) -> None:
-    assert get_properties(read(TABLE, NAME)) == {
+    assert assert_live(read(TABLE, NAME)) == {
         "TableName": NAME,
         "WriteOnDemandThroughputSettings": {"MaxWriteRequestUnits": 6},
         "WriteProvisionedThroughputSettings": {},
@@ -112,7 +107,7 @@ def test_reads_uncaptured_replica_setting_if_declared(
 ) -> None:
     table["dynamodb:DescribeTable"]["Table"] |= response
 
-    replicas = get_properties(read(TABLE, NAME, build_replica_template(region, **{setting: "x"})))["Replicas"]
+    replicas = assert_live(read(TABLE, NAME, build_replica_template(region, **{setting: "x"})))["Replicas"]
 
     assert [(replica["Region"], replica[setting]) for replica in replicas if setting in replica] == [
         (region, value)
@@ -126,12 +121,12 @@ def test_missing_declared_policy_reads_as_none(table: Any, read: ResourceReader)
     )
     table["dynamodb:DescribeTable"]["Table"]["LatestStreamArn"] = f"{ARN}/stream/1"
     table["dynamodb:GetResourcePolicy"] = {"Policy": '{"Statement": []}'}
-    result = get_properties(read(TABLE, NAME, requested))["Replicas"][1]
+    result = assert_live(read(TABLE, NAME, requested))["Replicas"][1]
     assert result["ResourcePolicy"] == policy
     assert result["ReplicaStreamSpecification"] == {"ResourcePolicy": policy}
 
     table.add_error("dynamodb:GetResourcePolicy", "PolicyNotFoundException")
-    result = get_properties(read(TABLE, NAME, requested))["Replicas"][1]
+    result = assert_live(read(TABLE, NAME, requested))["Replicas"][1]
     assert result["ResourcePolicy"] is None
     assert result["ReplicaStreamSpecification"] == {"ResourcePolicy": None}
 
@@ -153,7 +148,7 @@ def test_reads_nested_fields_only_if_declared(table: Any, read: ResourceReader) 
         PointInTimeRecoverySpecification={"RecoveryPeriodInDays": 9},
         ContributorInsightsSpecification={"Mode": "x"},
     )
-    local, remote = get_properties(read(TABLE, NAME, requested))["Replicas"]
+    local, remote = assert_live(read(TABLE, NAME, requested))["Replicas"]
     assert local["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] == 7
     assert local["ContributorInsightsSpecification"]["Mode"] == "THROTTLED_KEYS"
     assert remote["PointInTimeRecoverySpecification"] == {"PointInTimeRecoveryEnabled": True}
@@ -163,9 +158,9 @@ def test_reads_nested_fields_only_if_declared(table: Any, read: ResourceReader) 
 @pytest.mark.parametrize("region", [LOCAL_REGION, REMOTE_REGION])
 def test_reads_index_insights_only_if_declared(table: Any, read: ResourceReader, region: str) -> None:
     index = {"IndexName": "by-date", "ContributorInsightsSpecification": {"Enabled": True}}
-    result = get_properties(
-        read(TABLE, NAME, build_replica_template(region, GlobalSecondaryIndexes=[index]))
-    )["Replicas"]
+    result = assert_live(read(TABLE, NAME, build_replica_template(region, GlobalSecondaryIndexes=[index])))[
+        "Replicas"
+    ]
     replica = next(item for item in result if item["Region"] == region)
     assert [index["ContributorInsightsSpecification"] for index in replica["GlobalSecondaryIndexes"]] == [
         {"Enabled": False}
@@ -176,7 +171,7 @@ def test_reads_index_insights_only_if_declared(table: Any, read: ResourceReader,
 
 def test_uncaptured_table_includes_local_replica(table: Any, read: ResourceReader) -> None:
     table["dynamodb:DescribeTable"]["Table"]["Replicas"] = [{"RegionName": REMOTE_REGION}]
-    result = get_properties(read(TABLE, NAME, captured=False))["Replicas"]
+    result = assert_live(read(TABLE, NAME, captured=False))["Replicas"]
     assert [replica["Region"] for replica in result] == [REMOTE_REGION, LOCAL_REGION]
 
 
@@ -193,11 +188,11 @@ def test_remote_replica_not_found_is_not_deletion(table: Any, read: ResourceRead
 
 def test_table_without_replicas_has_local_replica(table: Any, read: ResourceReader) -> None:
     del table["dynamodb:DescribeTable"]["Table"]["Replicas"]
-    assert [replica["Region"] for replica in get_properties(read(TABLE, NAME))["Replicas"]] == [LOCAL_REGION]
+    assert [replica["Region"] for replica in assert_live(read(TABLE, NAME))["Replicas"]] == [LOCAL_REGION]
 
 
 def test_reads_fixed_capacity_without_auto_scaling(provisioned_table: Any, read: ResourceReader) -> None:
-    result = get_properties(read(TABLE, NAME))
+    result = assert_live(read(TABLE, NAME))
     assert result["WriteProvisionedThroughputSettings"] == {"WriteCapacityUnits": 8}
     assert result["GlobalSecondaryIndexes"] == [
         {"IndexName": "by-date", "WriteProvisionedThroughputSettings": {"WriteCapacityUnits": 4}}
@@ -229,7 +224,7 @@ def test_auto_scaling_settings_replace_current_capacity(provisioned_table: Any, 
         "TargetTrackingScalingPolicyConfiguration": {"TargetValue": 70.0},
     }
 
-    result = get_properties(read(TABLE, NAME))
+    result = assert_live(read(TABLE, NAME))
 
     assert result["WriteProvisionedThroughputSettings"] == {"WriteCapacityAutoScalingSettings": scaling}
     reads = {"ReadCapacityAutoScalingSettings": scaling}
@@ -242,14 +237,14 @@ def test_auto_scaling_settings_replace_current_capacity(provisioned_table: Any, 
 )
 def test_setting_not_found_is_unconfigured(table: Any, read: ResourceReader, operation: str) -> None:
     table.add_error(f"dynamodb:{operation}", "ResourceNotFoundException")
-    assert get_properties(read(TABLE, NAME))["TableName"] == NAME
+    assert assert_live(read(TABLE, NAME))["TableName"] == NAME
 
 
 def test_remote_tags_not_found_is_not_deletion(table: Any, read: ResourceReader) -> None:
     replica = [{"RegionName": REMOTE_REGION}]
     table["dynamodb:DescribeTable"]["Table"]["Replicas"] = replica
     table.add_error("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
-    assert get_properties(read(TABLE, NAME))["Replicas"][0]["Tags"] == []
+    assert assert_live(read(TABLE, NAME))["Replicas"][0]["Tags"] == []
 
 
 def test_local_table_not_found_is_deleted(table: Any, read: ResourceReader) -> None:
@@ -286,6 +281,6 @@ def test_reads_replica_stream_tags(table: Any, read: ResourceReader) -> None:
     requested = build_replica_template(
         REMOTE_REGION, ReplicaStreamSpecification={"Tags": [{"Key": "of", "Value": "another"}]}
     )
-    result = get_properties(read(TABLE, NAME, requested))["Replicas"][1]
+    result = assert_live(read(TABLE, NAME, requested))["Replicas"][1]
     assert result["ReplicaStreamSpecification"] == {"Tags": [stream_tag]}
     assert result["Tags"] == []

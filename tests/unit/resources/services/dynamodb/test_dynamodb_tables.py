@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import LiveResource, ReadFailure
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 NAME = "orders"
 ARN = f"arn:aws:dynamodb:eu-central-1:111122223333:table/{NAME}"
@@ -44,13 +44,8 @@ def table(responses: StubResponses) -> Any:
     return responses
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_reads_minimal_table(table: Any, read: ResourceReader) -> None:
-    assert get_properties(read(TABLE, NAME)) == {
+    assert assert_live(read(TABLE, NAME)) == {
         "TableName": NAME,
         "KeySchema": KEY,
         "AttributeDefinitions": ATTRIBUTES,
@@ -84,7 +79,7 @@ def test_reads_settings_from_secondary_calls(table: Any, read: ResourceReader) -
         "ContributorInsightsMode": "THROTTLED_KEYS",
     }
 
-    result = get_properties(read(TABLE, NAME))
+    result = assert_live(read(TABLE, NAME))
 
     assert result["PointInTimeRecoverySpecification"] == {
         "PointInTimeRecoveryEnabled": True,
@@ -108,7 +103,7 @@ def test_disabled_settings_omit_details(table: Any, read: ResourceReader) -> Non
         StreamSpecification={"StreamEnabled": False}, SSEDescription={"Status": "UPDATING"}
     )
 
-    result = get_properties(read(TABLE, NAME))
+    result = assert_live(read(TABLE, NAME))
 
     assert result["PointInTimeRecoverySpecification"] == {"PointInTimeRecoveryEnabled": False}
     assert result["ContributorInsightsSpecification"] == {"Enabled": False}
@@ -123,7 +118,7 @@ def test_encryption_and_streams_have_cloudformation_names(table: Any, read: Reso
         StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"},
     )
 
-    result = get_properties(read(TABLE, NAME))
+    result = assert_live(read(TABLE, NAME))
 
     assert result["BillingMode"] == "PAY_PER_REQUEST"
     assert result["TableClass"] == "STANDARD"
@@ -158,14 +153,14 @@ INDEX = {"IndexName": "by-date", "KeySchema": KEY, "Projection": ALL}
 
 
 def test_indexes_omit_status_fields(indexed_table: Any, read: ResourceReader) -> None:
-    result = get_properties(read(TABLE, NAME, {"TableName": NAME}))
+    result = assert_live(read(TABLE, NAME, {"TableName": NAME}))
     assert result["GlobalSecondaryIndexes"] == [INDEX]
     assert result["LocalSecondaryIndexes"] == [{"IndexName": "local", "KeySchema": KEY, "Projection": ALL}]
 
 
 def test_reads_throughput_only_if_declared(indexed_table: Any, read: ResourceReader) -> None:
     declared = {"IndexName": "by-date", "ProvisionedThroughput": {"ReadCapacityUnits": 1}}
-    result = get_properties(read(TABLE, NAME, {"GlobalSecondaryIndexes": [declared]}))
+    result = assert_live(read(TABLE, NAME, {"GlobalSecondaryIndexes": [declared]}))
     assert result["GlobalSecondaryIndexes"] == [
         {**INDEX, "ProvisionedThroughput": {"ReadCapacityUnits": 1, "WriteCapacityUnits": 2}}
     ]
@@ -175,13 +170,13 @@ def test_reads_throughput_only_if_declared(indexed_table: Any, read: ResourceRea
 def test_a_warm_throughput_without_a_number_is_not_declared(indexed_table: Any, read: ResourceReader) -> None:
     declared = {"IndexName": "by-date", "WarmThroughput": {}}
     template = {"GlobalSecondaryIndexes": [declared], "WarmThroughput": {"ReadUnitsPerSecond": 1}}
-    result = get_properties(read(TABLE, NAME, template))
+    result = assert_live(read(TABLE, NAME, template))
     assert result["GlobalSecondaryIndexes"] == [INDEX]
     assert result["WarmThroughput"] == {"ReadUnitsPerSecond": 12000, "WriteUnitsPerSecond": 4000}
 
 
 def test_without_a_template_every_throughput_is_read(indexed_table: Any, read: ResourceReader) -> None:
-    result = get_properties(read(TABLE, NAME))
+    result = assert_live(read(TABLE, NAME))
     assert result["GlobalSecondaryIndexes"][0]["WarmThroughput"] == {
         "ReadUnitsPerSecond": 3,
         "WriteUnitsPerSecond": 4,
@@ -194,7 +189,7 @@ def test_tags_are_read_to_the_last_page(table: Any, read: ResourceReader) -> Non
         {"Tags": [{"Key": "b", "Value": "1"}], "NextToken": "more"},
         {"Tags": [{"Key": "a", "Value": "2"}, {"Key": "aws:x", "Value": "3"}]},
     ]
-    assert get_properties(read(TABLE, NAME))["Tags"] == [
+    assert assert_live(read(TABLE, NAME))["Tags"] == [
         {"Key": "a", "Value": "2"},
         {"Key": "b", "Value": "1"},
     ]
@@ -225,13 +220,13 @@ def test_throttled_secondary_call_is_unreadable(table: Any, read: ResourceReader
 @pytest.mark.parametrize("operation", SUB_CALLS)
 def test_setting_not_found_is_unconfigured(table: Any, read: ResourceReader, operation: str) -> None:
     table.add_error(f"dynamodb:{operation}", "ResourceNotFoundException")
-    assert get_properties(read(TABLE, NAME))["TableName"] == NAME
+    assert assert_live(read(TABLE, NAME))["TableName"] == NAME
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
 def test_empty_secondary_response_omits_setting(table: Any, read: ResourceReader, operation: str) -> None:
     table[f"dynamodb:{operation}"] = {}
-    assert not any(name.endswith("Specification") for name in get_properties(read(TABLE, NAME)))
+    assert not any(name.endswith("Specification") for name in assert_live(read(TABLE, NAME)))
 
 
 def test_reads_stream_policy_only_if_declared(table: Any, read: ResourceReader) -> None:
@@ -244,12 +239,12 @@ def test_reads_stream_policy_only_if_declared(table: Any, read: ResourceReader) 
     table["dynamodb:GetResourcePolicy"] = lambda params: {"Policy": policies[params["ResourceArn"]]}
     declared = {"StreamSpecification": {**view, "ResourcePolicy": {"PolicyDocument": {}}}}
 
-    result = get_properties(read(TABLE, NAME, declared))["StreamSpecification"]
+    result = assert_live(read(TABLE, NAME, declared))["StreamSpecification"]
     assert result == {**view, "ResourcePolicy": {"PolicyDocument": {"Statement": [{"Effect": "Deny"}]}}}
-    assert get_properties(read(TABLE, NAME))["StreamSpecification"] == view
+    assert assert_live(read(TABLE, NAME))["StreamSpecification"] == view
 
     table.add_error("dynamodb:GetResourcePolicy", "PolicyNotFoundException")
-    assert get_properties(read(TABLE, NAME, declared))["StreamSpecification"]["ResourcePolicy"] is None
+    assert assert_live(read(TABLE, NAME, declared))["StreamSpecification"]["ResourcePolicy"] is None
 
 
 def test_reads_declared_index_insights(indexed_table: Any, read: ResourceReader) -> None:
@@ -261,7 +256,7 @@ def test_reads_declared_index_insights(indexed_table: Any, read: ResourceReader)
     name = indexed_table["dynamodb:DescribeTable"]["Table"]["GlobalSecondaryIndexes"][0]["IndexName"]
     index = {"IndexName": name, "ContributorInsightsSpecification": {"Enabled": False}}
 
-    result = get_properties(read(TABLE, NAME, {"GlobalSecondaryIndexes": [index]}))["GlobalSecondaryIndexes"]
+    result = assert_live(read(TABLE, NAME, {"GlobalSecondaryIndexes": [index]}))["GlobalSecondaryIndexes"]
 
     assert result[0]["ContributorInsightsSpecification"] == insights
     assert {"TableName": NAME, "IndexName": name} in indexed_table.get_requests(
@@ -279,7 +274,7 @@ def test_reads_stream_tags_only_if_declared(table: Any, read: ResourceReader) ->
     table["dynamodb:ListTagsOfResource"] = lambda params: {"Tags": tags[params["ResourceArn"]]}
     declared = {"StreamSpecification": {**view, "Tags": [{"Key": "team", "Value": "other"}]}}
 
-    result = get_properties(read(TABLE, NAME, declared))
+    result = assert_live(read(TABLE, NAME, declared))
     assert result["StreamSpecification"] == {**view, "Tags": [{"Key": "team", "Value": "shop"}]}
     assert result["Tags"] == []
-    assert get_properties(read(TABLE, NAME))["StreamSpecification"] == view
+    assert assert_live(read(TABLE, NAME))["StreamSpecification"] == view

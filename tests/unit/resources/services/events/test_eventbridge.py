@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import LiveResource, ReadFailure
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 PREFIX = "arn:aws:events:eu-central-1:111122223333:rule"
 RULE = "AWS::Events::Rule"
@@ -22,13 +22,8 @@ def rule(responses: StubResponses) -> Any:
     return responses
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_default_bus_is_omitted(rule: Any, read: ResourceReader) -> None:
-    assert get_properties(read(RULE, f"{PREFIX}/nightly")) == {
+    assert assert_live(read(RULE, f"{PREFIX}/nightly")) == {
         "Name": "nightly",
         "Description": "",
         "State": "ENABLED",
@@ -62,7 +57,7 @@ def test_rule_tags_are_read_by_arn(rule: Any, read: ResourceReader) -> None:
 
 def test_pattern_is_parsed_where_it_is_json(rule: Any, read: ResourceReader) -> None:
     rule["events:DescribeRule"].update(EventPattern='{"source": ["app"]}', EventBusName="app-bus")
-    result = get_properties(read(RULE, f"{PREFIX}/app-bus/nightly"))
+    result = assert_live(read(RULE, f"{PREFIX}/app-bus/nightly"))
     assert result["EventPattern"] == {"source": ["app"]}
     assert result["EventBusName"] == "app-bus"
 
@@ -78,7 +73,7 @@ def test_ecs_targets_have_cloudformation_spelling(rule: Any, read: ResourceReade
     }
     rule["events:ListTargetsByRule"] = {"Targets": [{"Id": "1", "Arn": "cluster", "EcsParameters": ecs}]}
 
-    assert get_properties(read(RULE, "nightly"))["Targets"][0]["EcsParameters"] == {
+    assert assert_live(read(RULE, "nightly"))["Targets"][0]["EcsParameters"] == {
         "TaskDefinitionArn": "task",
         "TagList": [{"Key": "team", "Value": "web"}],
         "NetworkConfiguration": {"AwsVpcConfiguration": {"Subnets": ["subnet-1"]}},
@@ -93,7 +88,7 @@ def test_targets_are_paginated(rule: Any, read: ResourceReader) -> None:
         {"Targets": [{"Id": "1", "Arn": "a"}], "NextToken": "more"},
         {"Targets": [{"Id": "2", "Arn": "b"}]},
     ]
-    assert [target["Id"] for target in get_properties(read(RULE, "nightly"))["Targets"]] == ["1", "2"]
+    assert [target["Id"] for target in assert_live(read(RULE, "nightly"))["Targets"]] == ["1", "2"]
 
 
 @pytest.mark.parametrize(
@@ -103,7 +98,7 @@ def test_not_found_in_sub_call_omits_property(
     rule: Any, read: ResourceReader, operation: str, lost: str
 ) -> None:
     rule.add_error(f"events:{operation}", "ResourceNotFoundException")
-    assert lost not in get_properties(read(RULE, "nightly"))
+    assert lost not in assert_live(read(RULE, "nightly"))
 
 
 @pytest.fixture
@@ -114,7 +109,7 @@ def bus(responses: StubResponses) -> Any:
 
 
 def test_minimal_bus_is_read(bus: Any, read: ResourceReader) -> None:
-    assert get_properties(read(BUS, "app-bus")) == {
+    assert assert_live(read(BUS, "app-bus")) == {
         "Name": "app-bus",
         "Description": "",
         "KmsKeyIdentifier": "",
@@ -129,7 +124,7 @@ def test_configured_bus_is_read(bus: Any, read: ResourceReader) -> None:
         LogConfig={"Level": "ERROR", "IncludeDetail": "NONE"},
         Policy='{"Statement": []}',
     )
-    result = get_properties(read(BUS, "app-bus"))
+    result = assert_live(read(BUS, "app-bus"))
     assert result["DeadLetterConfig"] == {"Arn": "arn:queue"}
     assert result["LogConfig"] == {"Level": "ERROR", "IncludeDetail": "NONE"}
     assert result["Policy"] == {"Statement": []}

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
-from tests.support.resources.responses import ResourceReader, StubResponses
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 ID = "1234abcd-12ab-34cd-56ef-1234567890ab"
 KEY = "AWS::KMS::Key"
@@ -25,13 +25,8 @@ def key(responses: StubResponses) -> Any:
     return responses
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_key_combines_all_responses(key: Any, read: ResourceReader) -> None:
-    assert get_properties(read(KEY, ID)) == {
+    assert assert_live(read(KEY, ID)) == {
         "Description": "",
         "Enabled": True,
         "KeySpec": "SYMMETRIC_DEFAULT",
@@ -44,13 +39,13 @@ def test_key_combines_all_responses(key: Any, read: ResourceReader) -> None:
 
 def test_asymmetric_key_skips_rotation_call(key: Any, read: ResourceReader) -> None:
     key["kms:DescribeKey"]["KeyMetadata"]["KeySpec"] = "RSA_2048"
-    assert "EnableKeyRotation" not in get_properties(read(KEY, ID))
+    assert "EnableKeyRotation" not in assert_live(read(KEY, ID))
     assert key.get_requests("kms:GetKeyRotationStatus") == []
 
 
 def test_key_that_cannot_rotate_has_no_rotation(key: Any, read: ResourceReader) -> None:
     key.add_error("kms:GetKeyRotationStatus", "UnsupportedOperationException")
-    assert "EnableKeyRotation" not in get_properties(read(KEY, ID))
+    assert "EnableKeyRotation" not in assert_live(read(KEY, ID))
 
 
 def test_tags_are_paginated(key: Any, read: ResourceReader) -> None:
@@ -58,7 +53,7 @@ def test_tags_are_paginated(key: Any, read: ResourceReader) -> None:
         {"Tags": [{"TagKey": "b", "TagValue": "1"}], "Truncated": True, "NextMarker": "more"},
         {"Tags": [{"TagKey": "a", "TagValue": "2"}], "Truncated": False},
     ]
-    assert get_properties(read(KEY, ID))["Tags"] == [{"Key": "a", "Value": "2"}, {"Key": "b", "Value": "1"}]
+    assert assert_live(read(KEY, ID))["Tags"] == [{"Key": "a", "Value": "2"}, {"Key": "b", "Value": "1"}]
 
 
 @pytest.mark.parametrize("operation", ["GetKeyPolicy", "GetKeyRotationStatus", "ListResourceTags"])

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import DeletedResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 NAME = "/app/web"
 ARN = f"arn:aws:logs:eu-central-1:111122223333:log-group:{NAME}"
@@ -23,13 +23,8 @@ def group(responses: StubResponses) -> Any:
     return responses
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_plain_group_has_defaults_of_service(group: Any, read: ResourceReader) -> None:
-    assert get_properties(read(GROUP, NAME)) == {
+    assert assert_live(read(GROUP, NAME)) == {
         "LogGroupName": NAME,
         "KmsKeyId": "",
         "RetentionInDays": 0,
@@ -50,14 +45,14 @@ def test_account_policies_are_excluded(group: Any, read: ResourceReader) -> None
             {"source": "LOG_GROUP"},
         ]
     }
-    result = get_properties(read(GROUP, NAME))
+    result = assert_live(read(GROUP, NAME))
     assert result["DataProtectionPolicy"] == {"Name": "mask"}
     assert result["FieldIndexPolicies"] == [{"Fields": ["b"]}]
 
 
 def test_tags_are_requested_without_stream_suffix(group: Any, read: ResourceReader) -> None:
     group["logs:ListTagsForResource"] = {"tags": {"team": "web", "aws:stack": "x"}}
-    assert get_properties(read(GROUP, NAME))["Tags"] == [{"Key": "team", "Value": "web"}]
+    assert assert_live(read(GROUP, NAME))["Tags"] == [{"Key": "team", "Value": "web"}]
     assert group.get_requests("logs:ListTagsForResource") == [{"resourceArn": ARN}]
 
 
@@ -69,7 +64,7 @@ def test_prefix_match_is_ignored(responses: StubResponses, read: ResourceReader)
 def test_group_on_later_page_is_found(group: Any, read: ResourceReader) -> None:
     first = {"logGroups": [{"logGroupName": f"{NAME}!"}], "nextToken": "more"}
     group["logs:DescribeLogGroups"] = [first, group["logs:DescribeLogGroups"]]
-    assert get_properties(read(GROUP, NAME))["LogGroupName"] == NAME
+    assert assert_live(read(GROUP, NAME))["LogGroupName"] == NAME
 
 
 def test_response_without_list_is_not_deletion(responses: StubResponses, read: ResourceReader) -> None:
@@ -80,7 +75,7 @@ def test_response_without_list_is_not_deletion(responses: StubResponses, read: R
 @pytest.mark.parametrize("operation", ["GetDataProtectionPolicy", "DescribeIndexPolicies"])
 def test_log_class_without_policies_has_none(group: Any, read: ResourceReader, operation: str) -> None:
     group.add_error(f"logs:{operation}", "InvalidParameterException")
-    assert get_properties(read(GROUP, NAME))["LogGroupName"] == NAME
+    assert assert_live(read(GROUP, NAME))["LogGroupName"] == NAME
 
 
 def test_throttled_policy_call_is_unreadable(group: Any, read: ResourceReader) -> None:

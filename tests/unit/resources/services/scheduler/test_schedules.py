@@ -7,15 +7,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import LiveResource
-from tests.support.resources.responses import ResourceReader, StubResponses
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 SCHEDULE = "AWS::Scheduler::Schedule"
-
-
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
 
 
 @pytest.mark.parametrize(("template", "group"), [({}, "default"), ({"GroupName": "nightly"}, "nightly")])
@@ -29,8 +23,8 @@ def test_group_comes_from_template(
 
 def test_default_group_is_omitted_unless_declared(responses: StubResponses, read: ResourceReader) -> None:
     responses["scheduler:GetSchedule"] = {"Name": "backup", "GroupName": "default"}
-    assert get_properties(read(SCHEDULE, "backup")) == {"Name": "backup"}
-    assert get_properties(read(SCHEDULE, "backup", {"GroupName": "default"}))["GroupName"] == "default"
+    assert assert_live(read(SCHEDULE, "backup")) == {"Name": "backup"}
+    assert assert_live(read(SCHEDULE, "backup", {"GroupName": "default"}))["GroupName"] == "default"
 
 
 def test_times_and_ecs_targets_have_cloudformation_spelling(
@@ -50,7 +44,7 @@ def test_times_and_ecs_targets_have_cloudformation_spelling(
         "Target": {"Arn": "cluster", "RoleArn": "role", "EcsParameters": ecs},
     }
 
-    result = get_properties(read(SCHEDULE, "backup"))
+    result = assert_live(read(SCHEDULE, "backup"))
 
     assert result["StartDate"] == "2024-01-02T03:04:05.000Z"
     assert result["Target"] == {

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import LiveResource, ReadFailure
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 NAME = "/app/limit"
 PARAMETER = "AWS::SSM::Parameter"
@@ -21,13 +21,8 @@ def parameter(responses: StubResponses) -> Any:
     return responses
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_minimal_parameter_is_read(parameter: Any, read: ResourceReader) -> None:
-    assert get_properties(read(PARAMETER, NAME)) == {
+    assert assert_live(read(PARAMETER, NAME)) == {
         "Name": NAME,
         "Type": "String",
         "Value": "10",
@@ -47,7 +42,7 @@ def test_secure_value_is_never_decrypted(parameter: Any, read: ResourceReader) -
 def test_tags_are_sorted_map(parameter: Any, read: ResourceReader) -> None:
     tags = [{"Key": "b", "Value": "1"}, {"Key": "aws:x", "Value": "2"}, {"Key": "B", "Value": "3"}]
     parameter["ssm:ListTagsForResource"] = {"TagList": tags}
-    result = get_properties(read(PARAMETER, NAME))["Tags"]
+    result = assert_live(read(PARAMETER, NAME))["Tags"]
     assert list(result.items()) == [("B", "3"), ("b", "1")]
 
 
@@ -58,7 +53,7 @@ def test_policies_are_parsed_where_they_are_json(parameter: Any, read: ResourceR
         {"PolicyStatus": "Pending"},
     ]
     parameter["ssm:DescribeParameters"] = {"Parameters": [{"Name": NAME, "Policies": policies}]}
-    assert get_properties(read(PARAMETER, NAME))["Policies"] == [{"Type": "Expiration"}, "later"]
+    assert assert_live(read(PARAMETER, NAME))["Policies"] == [{"Type": "Expiration"}, "later"]
 
 
 def test_empty_page_is_skipped(parameter: Any, read: ResourceReader) -> None:
@@ -66,12 +61,12 @@ def test_empty_page_is_skipped(parameter: Any, read: ResourceReader) -> None:
         {"Parameters": [], "NextToken": "more"},
         {"Parameters": [{"Name": NAME, "Description": "a limit"}]},
     ]
-    assert get_properties(read(PARAMETER, NAME))["Description"] == "a limit"
+    assert assert_live(read(PARAMETER, NAME))["Description"] == "a limit"
 
 
 def test_tags_that_are_not_found_are_omitted(parameter: Any, read: ResourceReader) -> None:
     parameter.add_error("ssm:ListTagsForResource", "InvalidResourceId")
-    assert "Tags" not in get_properties(read(PARAMETER, NAME))
+    assert "Tags" not in assert_live(read(PARAMETER, NAME))
 
 
 def test_throttled_description_is_unreadable(parameter: Any, read: ResourceReader) -> None:

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import LiveResource, ReadFailure
-from tests.support.resources.responses import ResourceReader, StubResponses
+from driftwarden.core.model import ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 ARN = "arn:aws:states:eu-central-1:111122223333:stateMachine:flow"
 MACHINE = "AWS::StepFunctions::StateMachine"
@@ -25,13 +25,8 @@ def machine(responses: StubResponses) -> Any:
     return responses
 
 
-def get_properties(result: Any) -> Any:
-    assert isinstance(result, LiveResource), result
-    return result.properties
-
-
 def test_minimal_state_machine_is_read(machine: Any, read: ResourceReader) -> None:
-    assert get_properties(read(MACHINE, ARN)) == {
+    assert assert_live(read(MACHINE, ARN)) == {
         "StateMachineName": "flow",
         "StateMachineType": "STANDARD",
         "RoleArn": "arn:role",
@@ -50,7 +45,7 @@ def test_configurations_have_cloudformation_spelling(machine: Any, read: Resourc
         tracingConfiguration={"enabled": True},
         encryptionConfiguration={"type": "AWS_OWNED_KEY", "kmsDataKeyReusePeriodSeconds": 60},
     )
-    result = get_properties(read(MACHINE, ARN))
+    result = assert_live(read(MACHINE, ARN))
     assert result["LoggingConfiguration"] == {
         "Level": "ALL",
         "IncludeExecutionData": True,
@@ -65,7 +60,7 @@ def test_configurations_have_cloudformation_spelling(machine: Any, read: Resourc
 
 def test_machine_whose_tags_are_not_found_still_exists(machine: Any, read: ResourceReader) -> None:
     machine.add_error("stepfunctions:ListTagsForResource", "ResourceNotFound")
-    assert get_properties(read(MACHINE, ARN))["StateMachineName"] == "flow"
+    assert assert_live(read(MACHINE, ARN))["StateMachineName"] == "flow"
 
 
 @pytest.mark.parametrize("operation", ["DescribeStateMachine", "ListTagsForResource"])
