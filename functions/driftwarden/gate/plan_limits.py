@@ -143,7 +143,8 @@ def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item:
         )
         reason = f"left out because {why}; to revert it, request the finding {finding}"
 
-    names = {"path", "from_", "to", "severity", "rule", "reason", "summary", "is_stricter", "rates_write"}
+    names = {"path", "from_", "to", "severity", "rule", "reason", "is_stricter", "rates_write"}
+    names |= {"summary", "summary_lead"}
     fields = item.model_dump(include=names, by_alias=True, exclude_unset=True)
     return RefusedResource(
         logical_id=entry.logical_id,

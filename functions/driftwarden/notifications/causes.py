@@ -101,7 +101,7 @@ class EditName(NamedTuple):
 
     finding_id: str
     resource: ResourceName
-    summary: str
+    title: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

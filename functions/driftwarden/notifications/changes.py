@@ -12,6 +12,7 @@ from driftwarden.core.finding_status import Certainty
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import format_time, shift_timestamp
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.summary import NO_SUMMARY, Summary
 from driftwarden.findings.model.author import AuthorState
 from driftwarden.findings.model.finding import END_REASONS, FindingState, Revision, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
@@ -65,8 +66,8 @@ class FindingChange:
     action: ChangeAction
     level: SeverityLevel
     seen_at: str
-    summary: str = ""
-    title: str = ""
+    summary: Summary = NO_SUMMARY
+    title: Summary = NO_SUMMARY
     reason: str = ""
     rule: str = ""
     may_be_stricter: bool = False
@@ -87,6 +88,13 @@ class FindingChange:
     awaits_rule: bool = False
     resets_authors: bool = False
     open_level: SeverityLevel | None = None
+
+    @property
+    def sentence(self) -> Summary:
+        """The sentence about the value that the change sets or ends."""
+        if self.title.text:
+            return self.title
+        return self.summary
 
     @property
     def is_end(self) -> bool:
@@ -192,8 +200,8 @@ class ChangeReader:
             action="ended",
             level=self._finding.level,
             seen_at=self._history.destroyed_at,
-            summary="the stack was destroyed",
-            title=self._finding.description,
+            summary=Summary("the stack was destroyed"),
+            title=self._finding.summary,
         )
         return replace(unsent, items=(*unsent.items, end))
 
@@ -211,8 +219,8 @@ class ChangeReader:
             action=_SUPPRESSING_ACTIONS[finding.state],
             level=finding.level,
             seen_at=finding.timeline.since,
-            summary=finding.end_reason,
-            title=finding.description,
+            summary=Summary(finding.end_reason),
+            title=finding.summary,
         )
         return self._collect(change)
 
@@ -266,8 +274,8 @@ class ChangeReader:
             action=_get_action(revision),
             level=revision.level,
             seen_at=revision.seen_at,
-            summary=sys.intern(self._summarize(revision)),
-            title=sys.intern(self._find_ended_title(revision, value)),
+            summary=_intern(self._summarize(revision)),
+            title=_intern(self._find_ended_title(revision, value)),
             reason=sys.intern(value.reason),
             rule=sys.intern(value.rule),
             may_be_stricter=value.is_stricter is not False,
@@ -298,30 +306,34 @@ class ChangeReader:
             and revision.level.is_at_least(SeverityLevel.HIGH)
         )
 
-    def _find_ended_title(self, revision: Revision, value: Revision) -> str:
-        """Return the sentence about the `value` that a revision ends, or "" if it is no end."""
+    def _find_ended_title(self, revision: Revision, value: Revision) -> Summary:
+        """Return the sentence about the `value` that a revision ends, or an empty one if it is no end."""
         finding = self._finding
         if revision.live_hash:
-            return ""
+            return NO_SUMMARY
         if value.summary:
-            return value.summary
+            return value.get_summary()
         if revision.number == self._revisions.number or value.live_hash == finding.live_hash:
-            return finding.description
+            return finding.summary
         return summarize_path(finding.type, parse_path(finding.path), value.severity)
 
-    def _summarize(self, revision: Revision) -> str:
+    def _summarize(self, revision: Revision) -> Summary:
         if revision.summary:
-            return revision.summary
+            return revision.get_summary()
         finding = self._finding
         if revision.live_hash == finding.live_hash and finding.is_partly_undone:
-            return f"{PARTLY_UNDONE}: {finding.description}"
+            return finding.summary.add_label(PARTLY_UNDONE)
         if revision.live_hash == finding.live_hash:
-            return finding.description
+            return finding.summary
         if revision.live_hash:
-            return f"{format_property(finding.path)} had another value"
+            return Summary(f"{format_property(finding.path)} had another value")
         if revision.number == self._revisions.number and finding.end_reason:
-            return finding.end_reason
-        return _END_REASONS.get(revision.end or FindingState.RESOLVED, revision.end)
+            return Summary(finding.end_reason)
+        return Summary(_END_REASONS.get(revision.end or FindingState.RESOLVED, revision.end))
+
+
+def _intern(summary: Summary) -> Summary:
+    return Summary(*map(sys.intern, summary))
 
 
 @lru_cache(maxsize=1024)

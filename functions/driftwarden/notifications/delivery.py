@@ -206,9 +206,11 @@ def _iter_changes(update: Update, *, is_deleted: bool) -> Iterator[QueuedChange]
                 construct_path=changes.names.construct_path,
                 path=changes.path,
                 authors=list(change.names),
-                summary=change.summary,
+                summary=change.summary.text,
+                summary_lead=change.sentence.lead,
+                summary_detail=change.sentence.detail,
                 reason=change.reason,
                 rule=change.rule,
                 certainty=change.certainty,
-                title=change.title,
+                title=change.title.text,
             )

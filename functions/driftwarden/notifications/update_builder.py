@@ -13,6 +13,7 @@ from typing import Any
 
 from driftwarden.core.exit_codes import DRIFTED, INCOMPLETE, combine_exit_codes
 from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.summary import NO_SUMMARY
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.finding import (
     COVERAGE_GAP_ID,
@@ -65,7 +66,7 @@ def describe_transient(finding: TrackedFinding, value: ConfirmedValue) -> Tracke
         state=state,
         level=value.level,
         suppression=None,
-        value=replace(finding.value, summary=""),
+        value=finding.value.with_summary(NO_SUMMARY),
         assessment=replace(
             finding.assessment, rule=value.rule, reason=value.reason, is_stricter=value.is_stricter
         ),
@@ -166,7 +167,9 @@ class UpdateBuilder:
             return None
         if cause.is_over or not cause.level.is_at_least(SeverityLevel.HIGH):
             return None
-        return EditName(self._history.get_id(finding), finding.resource_name, sys.intern(finding.description))
+        return EditName(
+            self._history.get_id(finding), finding.resource_name, sys.intern(finding.summary.title)
+        )
 
     def _is_in_outage(self, finding: TrackedFinding, change: Change) -> bool:
         """Return whether an outage stands for an update. What alerted by itself has its own end."""

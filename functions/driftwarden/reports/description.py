@@ -37,14 +37,14 @@ from driftwarden.core.formatting.truncate import format_json, shorten_middle
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
 from driftwarden.core.roles import IDENTITY_CENTER_PREFIX
+from driftwarden.core.summary import Summary
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.reports.field_lines import describe_fields, format_lines
 from driftwarden.reports.sentence import (
+    build_summary,
     count_open_ports,
     find_further_reason,
-    remove_details,
     remove_filler,
-    summarize_finding,
 )
 
 PARTLY_UNDONE: Final = "partly undone"
@@ -108,7 +108,7 @@ class FindingDetails:
 
     Attributes:
         path: The printed path; empty for a deleted resource.
-        summary: The result of `summarize_finding`.
+        summary: The sentence about it. `summary_lead` is its `Summary.lead`.
         fields: The lines of `describe_fields`. An ended finding has none. `more_fields` counts further ones.
         expected: The whole value, if it is at hand, or else ABSENT. So are `live` and `aligned`.
         snapshot_at: When the snapshot with the expected value was taken, if the value comes from one.
@@ -129,6 +129,7 @@ class FindingDetails:
     path: str
     severity: Severity
     summary: str
+    summary_lead: str = ""
     expected: Any = ABSENT
     live: Any = ABSENT
     aligned: Any = ABSENT
@@ -157,12 +158,14 @@ class FindingDetails:
         name = ResourceName(finding.logical_id, finding.resource_type)
         if resource:
             name = ResourceName.from_result(resource)
+        summary = build_summary(finding)
         details = cls(
             id=finding.id,
             resource=name,
             path=format_path(finding.path),
             severity=finding.severity,
-            summary=summarize_finding(finding),
+            summary=summary.text,
+            summary_lead=summary.lead,
             expected=finding.expected,
             live=finding.live,
             aligned=finding.aligned,
@@ -185,6 +188,11 @@ class FindingDetails:
             seen_at=status.since,
             is_partly_undone=status.is_partly_undone,
         )
+
+    @property
+    def title(self) -> str:
+        """See `Summary.title`."""
+        return Summary(self.summary, self.summary_lead).title
 
     @property
     def is_over(self) -> bool:
@@ -222,7 +230,7 @@ class Entry:
     def title(self) -> str:
         """What happened, such as `port 22 is open to the internet`."""
         first = self.findings[0]
-        title = summarize_edit([finding.summary for finding in self.findings])
+        title = summarize_edit([finding.title for finding in self.findings])
         if first.is_over:
             return describe_end(title)
         if first.is_partly_undone:
@@ -360,9 +368,9 @@ def _identify_edit(finding: FindingDetails) -> tuple[object, ...]:
     return finding.resource.logical_id, rule, authors, state, finding.suppression, finding.end_reason
 
 
-def summarize_edit(summaries: Iterable[str]) -> str:
-    """Return the title of findings with these summaries. It counts those that the first does not cover."""
-    first, *others = dict.fromkeys(map(remove_details, summaries))
+def summarize_edit(titles: Iterable[str]) -> str:
+    """Return the title of findings with these titles. It counts those that the first does not cover."""
+    first, *others = dict.fromkeys(titles)
     title = shorten_middle(first, _TEXT_LENGTH)
     if others:
         title += f", and {format_count(len(others), 'more change')}"

@@ -27,6 +27,7 @@ from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, Path, SeverityLevel
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.severity import Severity
+from driftwarden.core.summary import Summary
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.reports.field_lines import align_types
 from driftwarden.secrets import MASK
@@ -76,13 +77,18 @@ class _Change(NamedTuple):
     kind: FieldKind = FieldKind.CHANGED
 
 
-def _summarize_without_values(finding: Finding) -> str:
-    sentence = summarize_path(finding.resource_type, finding.path, finding.severity)
-    return f"{sentence}, and its values could not be shown"
+def _summarize_without_values(finding: Finding) -> Summary:
+    summary = summarize_path(finding.resource_type, finding.path, finding.severity)
+    return summary._replace(text=f"{summary.text}, and its values could not be shown")
+
+
+def summarize_finding(finding: Finding) -> str:
+    """Return the text of `build_summary`."""
+    return build_summary(finding).text
 
 
 @fall_back_to(_summarize_without_values)
-def summarize_finding(finding: Finding) -> str:
+def build_summary(finding: Finding) -> Summary:
     """Return a sentence without final punctuation. It is the same in every scan of the same values.
 
     Deletions, open ports and some additions have their own wording. Any other sentence states the change. The
@@ -94,12 +100,13 @@ def summarize_finding(finding: Finding) -> str:
         it: `the database has a public address (PubliclyAccessible changed from false to true)`.
     """
     if not finding.path:
-        return _describe_deletion(finding.resource_type)
+        return Summary(_describe_deletion(finding.resource_type))
     is_changed_again = finding.status is not None and finding.status.is_changed_again
-    if sentence := _describe_without_change(finding):
-        if is_changed_again:
-            return f"{sentence} (it changed again)"
-        return sentence
+    summary = _describe_without_change(finding)
+    if summary.text and is_changed_again:
+        return summary.add_remark("it changed again")
+    if summary.text:
+        return summary
     change = _select_change(finding)
     severity = finding.severity
     text = _describe_change(change, finding.kind)
@@ -110,19 +117,19 @@ def summarize_finding(finding: Finding) -> str:
     consequence = _format_reason(severity)
     is_nested = any(isinstance(side, Mapping | list) for side in (change.expected, change.live))
     if consequence and (is_nested or _needs_consequence(severity)):
-        return f"{consequence} ({text})"
-    return text
+        return Summary(consequence).add_detail(text)
+    return Summary(text)
 
 
-def _describe_without_change(finding: Finding) -> str:
-    """Return the sentence for an unmanaged resource, an added child or an open port. Otherwise, return ""."""
+def _describe_without_change(finding: Finding) -> Summary:
+    """Return the sentence for an unmanaged resource, an added child or an open port. Any other is empty."""
     severity = finding.severity
     consequence = _format_reason(severity)
     if finding.path == (UNMANAGED_PATH,) or (severity.rule == "ADD-CHILD" and finding.expected is ABSENT):
-        return consequence
+        return Summary(consequence)
     if severity.rule == "ADD-PUBLIC":
-        return f"{_name_child(finding.path)} was added, open to the internet ({consequence})"
-    return _describe_open_port(finding)
+        return Summary(f"{_name_child(finding.path)} was added, open to the internet").add_detail(consequence)
+    return Summary(_describe_open_port(finding))
 
 
 def _name_child(path: Path) -> str:
@@ -172,20 +179,20 @@ def _needs_consequence(severity: Severity) -> bool:
     return level.is_at_least(SeverityLevel.HIGH)
 
 
-def summarize_path(resource_type: str, path: Path, severity: Severity) -> str:
+def summarize_path(resource_type: str, path: Path, severity: Severity) -> Summary:
     """Return the sentence for a finding whose values are not known, such as `Timeout drifted`."""
     if not path:
-        return _describe_deletion(resource_type)
+        return Summary(_describe_deletion(resource_type))
     ports = _describe_ports(_parse_traffic_rule(format_path(path)))
     if ports and severity.rule in _PUBLIC_PORT_RULES:
-        return f"{ports} open to the internet"
+        return Summary(f"{ports} open to the internet")
     text = f"{_format_path(remove_target(path))} drifted"
     consequence = _format_reason(severity)
     if not consequence:
-        return text
+        return Summary(text)
     if path == (UNMANAGED_PATH,):
-        return consequence
-    return f"{consequence} ({text})"
+        return Summary(consequence)
+    return Summary(consequence).add_detail(text)
 
 
 def summarize_for_log(resource_type: str, printed_path: str, severity: Severity) -> str:
@@ -195,7 +202,7 @@ def summarize_for_log(resource_type: str, printed_path: str, severity: Severity)
         `versioning is disabled`, `Timeout drifted`, `port 22 is open to the internet`. The port is a part
         of the path.
     """
-    return remove_details(summarize_path(resource_type, parse_path(printed_path), severity))
+    return summarize_path(resource_type, parse_path(printed_path), severity).title
 
 
 def format_name(name: str, fallback: str) -> str:
@@ -216,17 +223,6 @@ def format_property(path: str) -> str:
     if policy := _POLICY_ARN.fullmatch(str(steps[-1])):
         return f"policy {policy['name']}"
     return _format_path(steps)
-
-
-def remove_details(sentence: str) -> str:
-    """Return a sentence without the change that follows a consequence."""
-    return sentence.partition(" (")[0]
-
-
-def select_details(sentence: str) -> str:
-    """Return a sentence without the consequence that precedes a change."""
-    details = sentence.partition(" (")[2].partition(")")[0]
-    return details or sentence
 
 
 def count_open_ports(path: str) -> int:

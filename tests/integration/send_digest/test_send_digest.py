@@ -253,9 +253,9 @@ def test_subject_rates_only_what_is_open_or_was_critical(
 def test_findings_of_one_edit_share_a_line(shop: WatchedStack) -> None:
     fields = {"rule": "R", "certainty": "operation"}
     for number, path in enumerate(("First", "Second")):
-        enqueue(
-            build_change(number, path=path, finding_id=path, summary=f"it is open ({path} was set)", **fields)
-        )
+        detail = f"{path} was set"
+        parts = {"summary": f"it is open ({detail})", "summary_lead": "it is open", "summary_detail": detail}
+        enqueue(build_change(number, path=path, finding_id=path, **parts, **fields))
     (digest,) = run_digest(shop, DAYS[0])
     _, line, *details = digest["text"].splitlines()[:4]
     assert ": it is open; probably by role Tuner, " in line

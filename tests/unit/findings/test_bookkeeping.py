@@ -10,6 +10,7 @@ from driftwarden.core.faults import Fault
 from driftwarden.core.findings import UNKNOWN_AUTHOR, Suppression, SuppressionKind
 from driftwarden.core.model import NotComparedCause, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.summary import Summary
 from driftwarden.findings.health.scan_times import record_scan
 from driftwarden.findings.lifecycle import mark_reverted, restore_findings
 from driftwarden.findings.log.outbox import queue_events
@@ -25,6 +26,7 @@ from driftwarden.findings.notices.rules import (
     track_rules,
 )
 from driftwarden.findings.schedule import track_schedule
+from driftwarden.findings.tracking.closing import close_finding
 from driftwarden.findings.tracking.destroyed import detect_destroyed
 from driftwarden.reports.document import ScanFailure, ScanReport
 from tests.support.findings.scans import (
@@ -141,6 +143,13 @@ def test_read_time(scan: ScanReport, read_at: str, recheck_at: str) -> None:
 )
 def test_summary_of_the_last_scan(fields: Any, has_summary: bool) -> None:
     assert (record_scan(make_history(), make_scan(**fields)).last_scan is not None) is has_summary
+
+
+def test_finding_that_a_deploy_ended_keeps_no_part_of_its_sentence() -> None:
+    summary = Summary("a variable changed").add_detail("Token changed from a to planted")
+    finding = make_finding()
+    finding = replace(finding, value=finding.value.with_summary(summary))
+    assert "planted" not in repr(close_finding(finding, FindingState.OVERWRITTEN, EARLIER))
 
 
 def test_time_of_destruction_stays() -> None:

@@ -83,7 +83,7 @@ def test_open_port_keeps_its_title_without_its_values() -> None:
     path = ("SecurityGroupIngress", "udp:50-53:0.0.0.0/0")
     severity = Severity(level=SeverityLevel.HIGH, rule="P-SG-OTHER", reason="port open to the internet")
     sentence = summarize_path("AWS::EC2::SecurityGroup", path, severity)
-    assert sentence == "UDP ports 50-53 are open to the internet"
+    assert sentence.text == "UDP ports 50-53 are open to the internet"
 
 
 def test_title_is_about_the_rule_with_most_ports() -> None:

@@ -17,7 +17,6 @@ from driftwarden.core.model import ABSENT, Severity, SeverityLevel
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.reports.sentence import (
     find_further_reason,
-    remove_details,
     summarize_finding,
     summarize_path,
 )
@@ -150,7 +149,7 @@ def test_hostile_names_and_values_are_left_out(text: str) -> None:
 
 def test_every_rule_gives_a_short_sentence() -> None:
     for rule in RULES:
-        sentence = remove_details(summarize_path("AWS::A::B", ("Name",), rule.severity))
+        sentence = summarize_path("AWS::A::B", ("Name",), rule.severity).title
         assert re.fullmatch(r"[\w ,'/-]{10,70}", sentence), rule.id
 
 

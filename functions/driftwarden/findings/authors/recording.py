@@ -13,6 +13,7 @@ from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import Path, SeverityLevel, SourceKind
+from driftwarden.core.summary import NO_SUMMARY, Summary
 from driftwarden.findings.authors.waiting import can_wait_for_author, is_trail_record_late
 from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, Author, AuthorState
 from driftwarden.findings.model.finding import FindingState, Revision, TrackedFinding
@@ -65,7 +66,7 @@ class _AuthorTracker:
         self._before = before
         self._evidence = evidence
         self._known_revisions = {(f.revisions.id, f.revisions.number) for f in before.findings}
-        self._summaries = {(f.revisions.id, f.live_hash): f.value.summary for f in before.open_findings}
+        self._summaries = {(f.revisions.id, f.live_hash): f.value.get_summary() for f in before.open_findings}
         self._reported = {self._document.get_key(finding): finding for finding in self._document.findings}
 
     def update_author_and_revisions(self, finding: TrackedFinding) -> TrackedFinding:
@@ -75,9 +76,7 @@ class _AuthorTracker:
         else:
             finding = self._confirm_edit_during_deploy(finding)
         recent = [self._refresh_revision(finding, revision) for revision in finding.revisions.recent]
-        recent = [
-            replace(revision, summary=self._find_past_summary(finding, revision)) for revision in recent
-        ]
+        recent = [revision.with_summary(self._find_past_summary(finding, revision)) for revision in recent]
         is_recorded = finding.revisions.find(finding.revisions.number) is not None
         if not is_recorded:
             created = self._create_revision(finding, recent)
@@ -158,15 +157,17 @@ class _AuthorTracker:
         is_critical = reported.severity.highest_level is SeverityLevel.CRITICAL
         return finding.is_open and (is_critical or not self._document.during_deployment)
 
-    def _find_past_summary(self, finding: TrackedFinding, revision: Revision) -> str:
-        """Return what the digest says about a value that came and went while it waited, or ""."""
+    def _find_past_summary(self, finding: TrackedFinding, revision: Revision) -> Summary:
+        """Return what the digest says about a value that came and went while it waited, if anything."""
         sent = self._before.sent.alerts.get(finding.revisions.id)
         is_sent = sent is not None and revision.number <= sent.revision
         is_live = finding.is_open and revision.live_hash == finding.live_hash
-        summary = revision.summary or self._summaries.get((finding.revisions.id, revision.live_hash), "")
-        if not summary or is_sent or is_live or self._may_have_become_secret(finding, revision):
-            return ""
-        return self._evidence.inputs.redactor.sanitize_text(summary)
+        summary = revision.get_summary()
+        if not summary.text:
+            summary = self._summaries.get((finding.revisions.id, revision.live_hash), NO_SUMMARY)
+        if not summary.text or is_sent or is_live or self._may_have_become_secret(finding, revision):
+            return NO_SUMMARY
+        return Summary(*map(self._evidence.inputs.redactor.sanitize_text, summary))
 
     def _may_have_become_secret(self, finding: TrackedFinding, revision: Revision) -> bool:
         """Return whether a deploy may have followed an edit, because that can make its values secrets."""

@@ -6,7 +6,7 @@ explain is pending until then.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from enum import StrEnum
 from operator import attrgetter
@@ -22,6 +22,7 @@ from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import Severity, SeverityLevel, StackId
 from driftwarden.core.redacted import PrintedPath
+from driftwarden.core.summary import Summary
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.parts import (
     Assessment,
@@ -129,7 +130,8 @@ class Revision:
         level: The finding's severity. An override cannot lower it here.
         rule: The severity rule of a value, with its `reason`. Both are empty for an end.
         is_stricter: See `Severity`. None for an end, or if it was not recorded.
-        summary: The redacted sentence about a value that is gone, until that is sent or queued.
+        summary: The redacted sentence about a value that is gone, until that is sent or queued. See
+            `Summary` for its parts.
         author: None if it was not looked up.
         trusted_roles: The roles for which an ignore rule would hide the value.
         rule_roles: The roles of all `by` rules that cover the path.
@@ -147,12 +149,22 @@ class Revision:
     is_stricter: bool | None = None
     seen_at: Timestamp
     summary: str = ""
+    summary_lead: str = ""
+    summary_detail: str = ""
     author: Annotated[Author, StoredDataclass()] | None = None
     trusted_roles: tuple[str, ...] = ()
     rule_roles: tuple[str, ...] = ()
     is_pending: bool = False
     can_wait: bool = False
     was_unnamed: bool = False
+
+    def get_summary(self) -> Summary:
+        """Return the sentence with its parts."""
+        return Summary(self.summary, self.summary_lead, self.summary_detail)
+
+    def with_summary(self, summary: Summary) -> "Revision":
+        """Return the revision with another sentence and its parts."""
+        return replace(self, summary=summary.text, summary_lead=summary.lead, summary_detail=summary.detail)
 
     @property
     def severity(self) -> Severity:
@@ -279,13 +291,20 @@ class TrackedFinding:
         )
 
     @property
-    def description(self) -> str:
+    def summary(self) -> Summary:
         """One sentence about what was found. Without a `summary`, it has the path and the reason."""
         if self.is_scan_health:
             if self.logical_id == SCAN_FAILURE_ID:
-                return "the scan failed"
-            return "not everything was compared"
-        return self.value.summary or summarize_path(self.type, parse_path(self.path), self.severity)
+                return Summary("the scan failed")
+            return Summary("not everything was compared")
+        if self.value.summary:
+            return self.value.get_summary()
+        return summarize_path(self.type, parse_path(self.path), self.severity)
+
+    @property
+    def description(self) -> str:
+        """The text of `summary`."""
+        return self.summary.text
 
     @property
     def severity(self) -> Severity:
@@ -305,7 +324,8 @@ class TrackedFinding:
             resource=self.resource_name,
             path=self.path,
             severity=self.severity,
-            summary=self.description,
+            summary=self.summary.text,
+            summary_lead=self.summary.lead,
         )
 
     @property

@@ -1,7 +1,7 @@
 """The parts of a `TrackedFinding`. `stored_finding.py` stores their fields side by side in one object."""
 
 import re
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field
@@ -9,6 +9,7 @@ from pydantic import AfterValidator, Field
 from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.json_model import Timestamp
+from driftwarden.core.summary import Summary
 from driftwarden.findings.model.author import Author
 from driftwarden.reports.field_lines import FieldLine
 from driftwarden.reports.stored_dataclasses import StoredDataclass
@@ -46,7 +47,8 @@ class ValueDetails:
     """What the history keeps of a finding's redacted live value.
 
     Attributes:
-        summary: See `summarize_finding`. A closed finding may lack it. Use `TrackedFinding.description`.
+        summary: See `Summary`, as for the next two fields. A closed finding may lack it. Use
+            `TrackedFinding.summary`.
         deployment: The result of `identify_deployment` for the scan that redacted `summary`.
         fields: The first lines of `describe_fields`. `more_fields` counts the others. Empty once it closed.
         field_hashes: A hash of each changed field, so that those of a later edit can come first.
@@ -62,6 +64,8 @@ class ValueDetails:
     """
 
     summary: str = ""
+    summary_lead: str = ""
+    summary_detail: str = ""
     deployment: HexHash = ""
     fields: tuple[Annotated[FieldLine, StoredDataclass()], ...] = ()
     more_fields: Count = 0
@@ -75,6 +79,14 @@ class ValueDetails:
     shared_gaps: tuple[HexHash, ...] = ()
     own_gap_revision: Count = 0
     grants: Annotated[Grants, StoredDataclass()] | None = None
+
+    def get_summary(self) -> Summary:
+        """Return the sentence with its parts."""
+        return Summary(self.summary, self.summary_lead, self.summary_detail)
+
+    def with_summary(self, summary: Summary) -> "ValueDetails":
+        """Return the details with another sentence. Its parts can quote values too, so all are replaced."""
+        return replace(self, summary=summary.text, summary_lead=summary.lead, summary_detail=summary.detail)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

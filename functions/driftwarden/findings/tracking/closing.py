@@ -6,6 +6,7 @@ becomes unknown.
 
 from dataclasses import replace
 
+from driftwarden.core.summary import NO_SUMMARY
 from driftwarden.findings.model.finding import (
     END_REASONS,
     FindingEnd,
@@ -30,7 +31,7 @@ def close_finding(finding: TrackedFinding, state: FindingState, now: str) -> Tra
     """
     value = replace(finding.value, fields=(), more_fields=0, field_hashes=(), excerpts={}, policy_diff="")
     if state not in (FindingState.RESOLVED, FindingState.REVERTED):
-        value = replace(value, summary="")
+        value = value.with_summary(NO_SUMMARY)
     return replace(finding, state=state, value=value, timeline=replace(finding.timeline, since=now))
 
 
@@ -46,7 +47,7 @@ def review_summary(closed: TrackedFinding, before: FindingHistory, evidence: Sca
     is_same_deployment = bool(deployment) and deployment == closed.value.deployment
     is_known_secret = evidence.inputs.redactor.sanitize_text(summary) != summary
     if (is_sent and not has_just_ended) or is_known_secret or not is_same_deployment:
-        return replace(closed, value=replace(closed.value, summary=""))
+        return replace(closed, value=closed.value.with_summary(NO_SUMMARY))
     return closed
 
 

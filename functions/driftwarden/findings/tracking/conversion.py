@@ -44,7 +44,7 @@ from driftwarden.reports.description import MAX_SHOWN_FIELDS
 from driftwarden.reports.display import SIDES, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.field_lines import describe_fields, format_field_path
-from driftwarden.reports.sentence import summarize_finding
+from driftwarden.reports.sentence import build_summary
 from driftwarden.reports.value_diff import format_policy_diff
 from driftwarden.secrets.output.changed_fields import list_changed_fields
 from driftwarden.secrets.output.findings import strip_fingerprints
@@ -176,8 +176,11 @@ def describe_value(
 ) -> ValueDetails:
     """Return the texts about a finding's value, in the order of its fields."""
     lines = describe_fields(finding, physical_id)
+    summary = build_summary(finding)
     return ValueDetails(
-        summary=summarize_finding(finding),
+        summary=summary.text,
+        summary_lead=summary.lead,
+        summary_detail=summary.detail,
         fields=tuple(lines[:MAX_SHOWN_FIELDS]),
         more_fields=len(lines[MAX_SHOWN_FIELDS:]),
         field_hashes=tuple(map(_hash_field, finding.fields[:_MAX_HASHED_FIELDS])),

@@ -47,7 +47,7 @@ class FindingRow:
     """An open or suppressed finding.
 
     Attributes:
-        summary: One sentence about what was found.
+        summary: One sentence about what was found. `summary_lead` is its start, if parentheses follow.
         reason: Why it has its severity.
         fields: The most severe changed fields, such as `Timeout: 3 -> 30`. `more_fields` counts the others.
         excerpts: The `path` of the first changed field, and its `expected` and `live` value as shortened,
@@ -78,6 +78,7 @@ class FindingRow:
     physical_id: str = ""
     rule: str = ""
     summary: str = ""
+    summary_lead: str = ""
     reason: str = ""
     fields: tuple[str, ...] = ()
     more_fields: int = 0

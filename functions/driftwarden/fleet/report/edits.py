@@ -65,6 +65,7 @@ def convert_row(row: FindingRow) -> FindingDetails:
         path=row.path,
         severity=Severity(level=row.severity, reason=row.reason, rule=row.rule),
         summary=row.summary,
+        summary_lead=row.summary_lead,
         fields=row.fields,
         more_fields=row.more_fields,
         policy_diff=row.policy_diff,

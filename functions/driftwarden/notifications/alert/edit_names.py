@@ -68,7 +68,7 @@ def _iter_unshown_edits(outline: Outline, document: AlertDocument) -> Iterator[_
         if outline.is_grouped and update.stack:
             stack = labels[update.stack]
         resource = format_resource_name(name.resource, stack)
-        title = _describe_title(update, [other.summary for _, other in same])
+        title = _describe_title(update, [other.title for _, other in same])
         yield _NamedEdit(update.cause.level, title, resource, len(same))
 
 
@@ -83,8 +83,8 @@ def _identify_edit(update: Update, name: EditName) -> tuple[object, ...]:
     return update.stack, name.resource.logical_id, cause.level, cause.kind, cause.rule, cause.end
 
 
-def _describe_title(update: Update, summaries: Sequence[str]) -> str:
-    title = summarize_edit(summaries)
+def _describe_title(update: Update, titles: Sequence[str]) -> str:
+    title = summarize_edit(titles)
     if update.change == "transient":
         return describe_end(title)
     if update.cause.end:

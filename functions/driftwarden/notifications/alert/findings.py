@@ -44,6 +44,7 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
         type=finding.type,
         path=finding.path,
         summary=finding.value.summary or finding.assessment.reason,
+        summary_lead=finding.value.summary_lead,
         severity=_shorten_dataclass(finding.severity),
         state=finding.state,
         status=_shorten_dataclass(finding.status),
@@ -82,7 +83,7 @@ def _build_details(stack: StackId, finding: TrackedFinding, loader: AlertLoader)
 
     The changed fields come from the history. So do the values, if the report is not at hand.
     """
-    details: dict[str, Any] = {"summary": finding.description}
+    details: dict[str, Any] = {"summary": finding.summary.text, "summary_lead": finding.summary.lead}
     if not finding.is_open and finding.state not in SUPPRESSED_STATES:
         return details
     is_deleted_resource = not finding.path
@@ -97,7 +98,7 @@ def _build_details(stack: StackId, finding: TrackedFinding, loader: AlertLoader)
         value = finding.value
         if not value.fields:  # The history drops the values of a finding that was accepted or ignored.
             value = describe_value(reported, finding.resource.physical_id)
-        details["summary"] = value.summary
+        details |= {"summary": value.summary, "summary_lead": value.summary_lead}
         return details | _list_fields(value) | _build_reported_details(reported, report.stored)
     details |= _list_fields(finding.value)
     if report is None:

@@ -31,7 +31,7 @@ from driftwarden.reports.description import (
     describe_end,
 )
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.sentence import format_name, format_property, remove_details
+from driftwarden.reports.sentence import format_name, format_property
 
 _FAILURE_CAUSES: Final = {
     AwsUnavailable.__name__: "AWS was unavailable",
@@ -121,16 +121,15 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
         finding = entries.describe(first)
         word = _get_word(outline, first)
         if finding.names_resource:
-            text = _quote_end(first, finding.summary, word)
+            text = _quote_end(first, finding.title, word)
             return Headline(text, _format_name(finding), _count_others(word, counts))
         if counts.total() == 1:
             return Headline(finding.reason)
     return Headline(", ".join(f"{count:,} {word}" for word, count in counts.items()) or "not fully checked")
 
 
-def _quote_end(update: Update, summary: str, word: str) -> str:
+def _quote_end(update: Update, title: str, word: str) -> str:
     """Return the title that alerted, after how it ended if that is no plain end."""
-    title = remove_details(summary)
     if update.cause.is_over and word not in ("undone", "overwritten"):
         return describe_end(title)
     return f"{word}: {title}"
@@ -149,9 +148,9 @@ def _describe_unscanned_stack(report: ScanReport, severity: SeverityLevel | None
 
 
 def _describe_leading(finding: AlertFinding, word: str, counts: Counter[str], tag: str) -> Headline:
-    text = remove_details(finding.summary)
+    text = finding.title
     # A sentence that is only the change says "is now" itself, and a prefix would push its values out.
-    is_told_by_text = word == _WORDS["changed"] and text == finding.summary
+    is_told_by_text = word == _WORDS["changed"] and not finding.summary_lead
     if finding.is_partly_undone:
         text = f"{PARTLY_UNDONE}: {text}"
     elif word not in (_WORDS["new"], tag) and not is_told_by_text:
@@ -182,7 +181,7 @@ def _count_words(outline: Outline) -> Counter[str]:
         word = _get_word(outline, update)
         key: object = update
         if finding := outline.loader.load_finding(update):
-            key = (word, finding.logical_id, remove_details(finding.description))
+            key = (word, finding.logical_id, finding.summary.title)
         news[key] = word
     counts = Counter(dict.fromkeys(_COUNT_ORDER, 0))
     counts.update(news.values())
@@ -240,10 +239,10 @@ def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBui
     if first.change == "ended" and first.cause.kind == "ended" and first.is_about_stack:
         ends = [(update, entries.describe(update)) for update in group[:_MAX_COMPARED_SENTENCES]]
         if all(end.names_resource for _, end in ends):
-            return [_quote_end(update, end.summary, _get_word(outline, update)) for update, end in ends]
+            return [_quote_end(update, end.title, _get_word(outline, update)) for update, end in ends]
     if outline.leading_update is None or first.cause.kind == "accepted":
         return [_name_cause(first.cause)]
-    sentences = [remove_details(entries.describe(u).summary) for u in group[:_MAX_COMPARED_SENTENCES]]
+    sentences = [entries.describe(u).title for u in group[:_MAX_COMPARED_SENTENCES]]
     if entries.describe(first).is_partly_undone:
         return [f"{PARTLY_UNDONE}: {sentence}" for sentence in sentences]
     if first.change == "transient":

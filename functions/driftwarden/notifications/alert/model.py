@@ -11,6 +11,7 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.json_model import JsonModel
 from driftwarden.core.model import ABSENT, NotComparedCause, Severity, SeverityLevel, SourceKind
+from driftwarden.core.summary import Summary
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.grouping import Grouping
 from driftwarden.reports.document import ScanSummary
@@ -79,6 +80,7 @@ class AlertFinding(AlertEntry):
     type: _Text
     path: _Text
     summary: _Text
+    summary_lead: _Text = Field(default="", description="The start of `summary`, if parentheses follow it.")
     severity: Annotated[Severity, StoredDataclass()]
     state: FindingState
     status: StoredStatus | None = None
@@ -121,6 +123,11 @@ class AlertFinding(AlertEntry):
     def names_resource(self) -> bool:
         """False for a failed or incomplete scan, and if the finding's history could not be read."""
         return bool(self.type)
+
+    @property
+    def title(self) -> str:
+        """See `Summary.title`."""
+        return Summary(self.summary, self.summary_lead).title
 
 
 class AlertNotice(AlertEntry):
@@ -191,6 +198,10 @@ class AlertDigestLine(JsonModel):
     summary: _Text = ""
     fields: list[_Message] = Field(default=[], description="Its changed fields, if that value is still live.")
     title: _Text = Field(default="", description="What ended, if `summary` says why it did.")
+    summary_lead: _Text = Field(
+        default="", description="The start of `title`, or else of `summary`, if parentheses follow it."
+    )
+    summary_detail: _Text = Field(default="", description="What is in those parentheses.")
     counts: dict[DigestAction, int] = Field(description="In the order in which the actions first occurred.")
     first_at: str = Field(description="When a scan saw the first of them.")
     last_at: str
@@ -203,6 +214,11 @@ class AlertDigestLine(JsonModel):
     stack_count: int
     finding_ids: list[_Name] = Field(description="The first ids, of `findingCount`.")
     finding_count: int
+
+    @property
+    def sentence(self) -> Summary:
+        """The sentence about the value, even if that has ended."""
+        return Summary(self.title or self.summary, self.summary_lead, self.summary_detail)
 
 
 class AlertStacks(JsonModel):

@@ -18,7 +18,7 @@ from driftwarden.reports.description import (
     describe_level,
     summarize_edit,
 )
-from driftwarden.reports.sentence import format_property, select_details
+from driftwarden.reports.sentence import format_property
 
 
 class Section(NamedTuple):
@@ -134,9 +134,9 @@ def _format_summary(lines: Sequence[AlertDigestLine]) -> str:
     first = lines[0]
     summary = shorten_middle(first.summary, _MAX_SUMMARY_LENGTH)
     if first.section == "ends":  # The summary of an end says only why it ended.
-        return describe_ended_edit([line.title for line in lines], first.counts, summary)
+        return describe_ended_edit([line.sentence.title for line in lines], first.counts, summary)
     if len(lines) > 1:
-        return summarize_edit([line.summary for line in lines])
+        return summarize_edit([line.sentence.title for line in lines])
     names_property = format_property(first.path) in summary
     if first.section == "authors" and not (first.is_open or names_property):  # It can be about an undo.
         return f"drift of {format_property(first.path)}: {summary}"
@@ -148,7 +148,7 @@ def _format_detail(line: AlertDigestLine) -> str:
     if line.fields:
         return "; ".join(line.fields)
     if line.section != "ends" and format_property(line.path) in line.summary:
-        return shorten_middle(select_details(line.summary), _MAX_SUMMARY_LENGTH)
+        return shorten_middle(line.summary_detail or line.summary, _MAX_SUMMARY_LENGTH)
     return shorten_middle(line.path, _MAX_PATH_LENGTH)
 
 

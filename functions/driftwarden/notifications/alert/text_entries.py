@@ -197,6 +197,7 @@ def _to_details(finding: AlertFinding) -> FindingDetails:
         path=finding.path,
         severity=finding.severity,
         summary=finding.summary,
+        summary_lead=finding.summary_lead,
         fields=finding.fields,
         more_fields=finding.fields_more,
         other_accounts=finding.other_accounts,

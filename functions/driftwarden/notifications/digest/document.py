@@ -25,7 +25,7 @@ from driftwarden.reports.description import (
     ResourceName,
     describe_end,
 )
-from driftwarden.reports.sentence import format_name, format_property, remove_details
+from driftwarden.reports.sentence import format_name, format_property
 from driftwarden.reports.storage.location import ReportLocation
 
 _LINE_LIMITS: Final = (60, 30, 10, 3, 1)
@@ -205,7 +205,11 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
     finding_ids = list(dict.fromkeys(entry.finding_id for entry in entries if entry.finding_id))
     first_at = min(entry.at for entry in entries)
     earlier = [entry.opened_at for entry in entries if entry.opened_at and entry.opened_at < first_at]
-    title = leading.ended_title if line.section == "ends" else ""
+    sentence = leading.summary
+    title = ""
+    if line.section == "ends":
+        sentence = leading.ended_title
+        title = sentence.text
     return AlertDigestLine(
         section=line.section,
         severity=leading.severity,
@@ -220,7 +224,9 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
         logical_id=leading.resource.logical_id,
         physical_id=leading.resource.physical_id,
         construct_path=leading.resource.construct_path,
-        summary=leading.summary,
+        summary=leading.summary.text,
+        summary_lead=sentence.lead,
+        summary_detail=sentence.detail,
         fields=list(line.fields),
         title=title,
         counts=line.count_actions(),
@@ -251,13 +257,13 @@ def _summarize_line(line: AlertDigestLine) -> str:
     if line.section == "ends":
         (action,) = line.counts
         if action in ("accepted", "ignored"):
-            return f"{action}: {remove_details(line.title)}"
-        return describe_end(remove_details(line.title))
+            return f"{action}: {line.sentence.title}"
+        return describe_end(line.sentence.title)
     if line.section == "open":
-        return f"still open: {remove_details(line.summary)}"
+        return f"still open: {line.sentence.title}"
     if not line.is_open:
-        return f"no longer open: {remove_details(line.summary)}"
-    return remove_details(line.summary)
+        return f"no longer open: {line.sentence.title}"
+    return line.sentence.title
 
 
 def _list_places(line: AlertDigestLine) -> list[str]:

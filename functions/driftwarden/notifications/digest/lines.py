@@ -13,6 +13,7 @@ from driftwarden.core.finding_status import Certainty
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
+from driftwarden.core.summary import NO_SUMMARY, Summary
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.notifications.alert.model import DigestAction, DigestSection
@@ -23,7 +24,7 @@ from driftwarden.reports.description import (
     ResourceName,
 )
 from driftwarden.reports.field_lines import format_lines
-from driftwarden.reports.sentence import count_open_ports, format_property, remove_details
+from driftwarden.reports.sentence import count_open_ports, format_property
 
 UNKNOWN_AUTHOR: Final = "an unknown author"
 _SECTIONS: Final = get_args(DigestSection)
@@ -60,11 +61,11 @@ class DigestEntry(NamedTuple):
     stack: StackId
     resource: ResourceName
     finding_id: str
-    summary: str
+    summary: Summary
     rule: str
     authors: tuple[str, ...]
     certainty: Certainty
-    ended_title: str = ""
+    ended_title: Summary = NO_SUMMARY
     opened_at: str = ""
     page_key: str = ""
     fields: tuple[str, ...] = ()
@@ -190,6 +191,11 @@ def describe_change(change: QueuedChange) -> tuple[LineKey, DigestEntry]:
         key = key._replace(section="authors")
     elif change.action not in ("set", "undone"):
         key = key._replace(section="ends", author="", reason=f"{change.action} {change.summary}")
+    summary = Summary(change.summary, change.summary_lead, change.summary_detail)
+    ended_title = Summary(f"{format_property(change.path)} drifted")
+    if change.title:
+        ended_title = summary._replace(text=change.title)
+        summary = Summary(change.summary)
     entry = DigestEntry(
         at=change.seen_at,
         action=change.action,
@@ -199,8 +205,8 @@ def describe_change(change: QueuedChange) -> tuple[LineKey, DigestEntry]:
             change.logical_id, change.resource_type, change.physical_id, change.construct_path
         ),
         finding_id=change.finding_id,
-        summary=change.summary,
-        ended_title=change.title or f"{format_property(change.path)} drifted",
+        summary=summary,
+        ended_title=ended_title,
         rule=change.rule,
         authors=tuple(sorted(change.authors)),
         certainty=change.certainty,
@@ -218,13 +224,14 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
         authors = tuple(sorted(writer.name for writer in author.writers))
         certainty = author.who.certainty
     accounts = ", ".join(finding.value.other_accounts)
-    summary = finding.description
+    summary = finding.summary
     if finding.assessment.rule == FOREIGN_ACCOUNT_RULE and accounts:
-        summary = f"{remove_details(summary)} ({accounts})"
+        summary = summary.add_detail(accounts)
     fields = list(map(str, finding.value.fields))
     doubt = ""
     if finding.state is FindingState.UNKNOWN:
-        doubt = " (the last scan could not check it)"
+        doubt = " (unchecked)"
+        summary = summary.add_remark("the last scan could not check it")
     entry = DigestEntry(
         at=finding.timeline.since,
         opened_at=finding.timeline.first_seen,
@@ -233,7 +240,7 @@ def describe_open_finding(stack: StackId, finding: TrackedFinding) -> tuple[Line
         stack=stack,
         resource=finding.resource_name,
         finding_id=finding.get_id(stack),
-        summary=summary + doubt,
+        summary=summary,
         rule=finding.assessment.rule,
         authors=authors,
         certainty=certainty,

@@ -86,7 +86,7 @@ def _list_items(lines: Sequence[Line], digest: Digest) -> list[_Item]:
     for line in lines:
         section = line.section
         for entry in sorted(line.entries, key=lambda entry: (entry.action == "set", entry.at), reverse=True):
-            key = (entry.stack, entry.finding_id or entry.summary)
+            key = (entry.stack, entry.finding_id or entry.summary.text)
             if key not in items:
                 items[key] = _Item(section, line.key.path, entry, line.is_open and digest.may_be_open(entry))
             items[key].events.append(entry)
@@ -99,7 +99,7 @@ def _identify_edit(item: _Item) -> tuple[object, ...]:
     entry = item.leading
     end = ""
     if item.section == "ends":
-        end = entry.summary
+        end = entry.summary.text
     rule = entry.rule or entry.finding_id  # Without a rule, nothing shows that two findings belong together.
     state = (item.section, item.is_open, item.is_suppressed, end)
     return entry.stack, entry.resource.logical_id, rule, entry.severity, entry.authors, state
@@ -139,9 +139,9 @@ def _describe_title(edit: Sequence[_Item]) -> str:
     if first.leading.action == "stackDeleted" and not first.leading.finding_id:
         return "the short-lived stack was deleted"
     if first.section == "ends":  # The summary of an end says only why it ended.
-        titles = [item.leading.ended_title for item in edit]
-        return describe_ended_edit(titles, [first.leading.action], first.leading.summary)
-    return summarize_edit(item.leading.summary for item in edit)
+        titles = [item.leading.ended_title.title for item in edit]
+        return describe_ended_edit(titles, [first.leading.action], first.leading.summary.text)
+    return summarize_edit(item.leading.summary.title for item in edit)
 
 
 def _lay_out_change(item: _Item, digest: Digest, title: str) -> Change:
@@ -160,6 +160,6 @@ def _describe_event(entry: DigestEntry, item: _Item, title: str) -> str:
     is_named_above = bool(entry.authors) and len(item.events) == 1
     if (entry.authors or entry.action in ("set", "undone")) and not is_named_above:
         text += f", {describe_author(entry.authors, entry.certainty)}"
-    if entry.action != "undone" and not title.endswith(entry.summary):
-        text += f": {entry.summary}"
+    if entry.action != "undone" and not title.endswith(entry.summary.text):
+        text += f": {entry.summary.text}"
     return text

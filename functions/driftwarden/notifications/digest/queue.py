@@ -38,6 +38,7 @@ class QueuedChange(LenientModel, StackFieldsMixin):
         certainty: See `ChangeActor`.
         summary: For `set`, a sentence about the finding. Otherwise, why it ended.
         title: For an end, the sentence about the value that ended.
+        summary_lead: With `summary_detail`, the parts of `title`, or else of `summary`. See `Summary`.
         reason: Why the value that was set or ended has its severity, if that is still known.
         rule: Likewise, the id of its severity rule.
     """
@@ -61,6 +62,8 @@ class QueuedChange(LenientModel, StackFieldsMixin):
     certainty: Certainty = "resource only"
     summary: str = ""
     title: str = ""
+    summary_lead: str = ""
+    summary_detail: str = ""
     reason: str = ""
     rule: str = ""
 

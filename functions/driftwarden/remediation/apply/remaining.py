@@ -25,6 +25,7 @@ class RemainingDrift(LenientModel):
     construct_path: str = ""
     rule: str = ""
     summary: str = ""
+    summary_lead: str = ""
     fields: tuple[str, ...] = ()
 
 
@@ -47,6 +48,7 @@ def _build_entry(finding: Finding, resource: ResourceResult | None) -> Remaining
         construct_path=details.resource.construct_path,
         path=details.path,
         summary=details.summary,
+        summary_lead=details.summary_lead,
         fields=tuple(list_changes(details)),
         rule=finding.severity.rule,
         severity=finding.severity.level,

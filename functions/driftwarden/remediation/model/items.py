@@ -67,6 +67,7 @@ class PlanItem(ExtensibleModel):
     """A change or removal that can be selected by its path.
 
     `severity`, `rule`, `reason` and `summary` are those of its finding, as is `isStricter`.
+    `summaryLead` is the start of `summary`, if parentheses follow it.
     With `ratesWrite`, `severity` and `reason` are those of the write, which is worse than the drift.
     `fields` are the parts that the write changes in a list, an object or a long value, one line for each.
     `details` are further notes about the written value.
@@ -81,6 +82,7 @@ class PlanItem(ExtensibleModel):
     rule: str = ""
     reason: str = ""
     summary: str = ""
+    summary_lead: str = ""
     is_stricter: bool = False
     rates_write: bool = False
     fields: tuple[str, ...] = ()

@@ -42,7 +42,7 @@ from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL, i
 from driftwarden.remediation.safeguards.target_values import has_replacement
 from driftwarden.remediation.write.dependents import Dependent, list_known_changes
 from driftwarden.reports.description import describe_reason
-from driftwarden.reports.sentence import summarize_finding
+from driftwarden.reports.sentence import build_summary
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK
@@ -197,12 +197,15 @@ class ItemBuilder:
         return fields, consequences
 
     def _describe_drift(self, finding: Finding) -> dict[str, Any]:
+        summary = build_summary(finding)
         fields: dict[str, Any] = {
             "severity": finding.severity.level,
             "rule": finding.severity.rule,
             "reason": finding.severity.reason,
-            "summary": summarize_finding(finding),
+            "summary": summary.text,
         }
+        if summary.lead:
+            fields["summary_lead"] = summary.lead
         if finding.severity.is_stricter:
             fields["is_stricter"] = True
         return fields

@@ -35,6 +35,7 @@ def describe_item(resource: ResourceName, item: PlanItem, finding_id: str = "") 
         path=item.path,
         severity=item.rating,
         summary=item.summary,
+        summary_lead=item.summary_lead,
     )
 
 
@@ -60,6 +61,7 @@ def describe_remaining(remaining: Iterable[RemainingDrift]) -> list[Entry]:
             path=drift.path,
             severity=Severity(level=drift.severity, rule=drift.rule, reason=drift.reason),
             summary=drift.summary,
+            summary_lead=drift.summary_lead,
             fields=drift.fields,
         )
         for drift in remaining
