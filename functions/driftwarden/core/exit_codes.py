@@ -61,7 +61,12 @@ def list_open_gaps(resource: ResourceResult) -> list[Gap]:
     if not is_incomplete(resource):
         return []
     gaps = [gap for gap in resource.gaps if gap.fixable and not gap.acknowledged_by]
-    return gaps or [Gap(path=(), reason=resource.reason, fixable=True, fault=resource.fault)]
+    if gaps:
+        return gaps
+    whole = Gap(
+        path=(), reason=resource.reason, fixable=True, fault=resource.fault, error_code=resource.error_code
+    )
+    return [whole]
 
 
 def has_own_gap(resource: ResourceResult) -> bool:

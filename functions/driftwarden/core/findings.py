@@ -189,6 +189,7 @@ class Gap:
         fixable: Whether the user can clear it, for example with a permission. It then alerts and gives exit
             code 2 until it is acknowledged. Other gaps are only reported.
         fault: Its cause if other stacks can share that, such as `sqs is unavailable`.
+        error_code: AWS's code, if a read failed. Not redacted, and not stored.
         has_reference: Whether it is not fixable, and its reason names a reference that is not resolved.
         write_only: Whether AWS never returns the value, as with a password.
         acknowledged_by: The ignore rule that covers a fixable gap, `WITHHELD_BY`, or "".
@@ -200,6 +201,7 @@ class Gap:
     reason: str = ""
     fixable: bool = False
     fault: Fault | None = field(default=None, compare=False)
+    error_code: str = field(default="", compare=False)
     has_reference: bool = field(default=False, compare=False)
     write_only: bool = field(default=False, compare=False)
     acknowledged_by: str = ""
@@ -224,7 +226,7 @@ class ResourceResult:
         physical_id: `***` if built from a secret. Empty for a resource that needs no attention.
         console_url: Link to the AWS console; empty if it would reveal a secret.
         cause: Set if the comparison was incomplete, even for a drifted resource.
-        fault: Like that of a gap, if the whole resource could not be read.
+        fault: Like that of a gap, as is `error_code`, if the whole resource could not be read.
         potential_severity: Potential severity of drift in what was not compared.
         lists: The redacted (expected, live) collections whose elements are findings, by path. Only
             `drift --json` needs them, so they are not stored.
@@ -242,6 +244,7 @@ class ResourceResult:
     cause: NotComparedCause | None = None
     reason: str = ""
     fault: Fault | None = field(default=None, compare=False)
+    error_code: str = field(default="", compare=False)
     references_unresolved: bool = False
     gaps: tuple[Gap, ...] = ()
     potential_severity: SeverityLevel | None = field(default=None, compare=False)

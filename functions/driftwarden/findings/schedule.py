@@ -14,6 +14,7 @@ from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.exit_codes import list_open_gaps
+from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.findings.authors.waiting import awaits_author
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
@@ -97,7 +98,14 @@ def _may_have_missed_edit(before: FindingHistory, document: ScanReport) -> bool:
     if document.is_partial:
         return bool(gaps)
     is_retry = bool(before.scanned_at) and before.revision == _NEEDS_FULL_SCAN
-    return is_retry and any(gap.fault and gap.fault.is_temporary for gap in gaps)
+    return is_retry and any(map(_is_temporary, gaps))
+
+
+def _is_temporary(gap: Gap) -> bool:
+    if gap.fault and gap.fault.is_temporary:
+        return True
+    # With status 400, such an error is no fault that stacks share.
+    return gap.error_code.startswith(("Internal", "ServiceUnavailable"))
 
 
 def _needs_scan(history: FindingHistory, finding: TrackedFinding) -> bool:

@@ -31,7 +31,8 @@ _ALIASES: Final = {"resource_type": "type", "expected_from": "source"}
 _NOT_STORED: Final = {
     Finding: {"evidence"},
     Severity: {"built_in_reason"},
-    ResourceResult: {"hashed_paths", "lists", "unknown_paths", "withheld_paths"},
+    Gap: {"error_code"},
+    ResourceResult: {"error_code", "hashed_paths", "lists", "unknown_paths", "withheld_paths"},
 }
 _OMITTED_VALUES: Final[dict[type, dict[str, Any]]] = {DriftPolicy: {"strict": False}}
 """The values that JSON omits although the dataclass requires the field."""

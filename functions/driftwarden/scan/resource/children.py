@@ -143,7 +143,7 @@ def _find_duplicates(children: ScannedChildren, collections: Sequence[ChildColle
 def _add_gaps(children: ScannedChildren, resource: ResourceResult) -> ResourceResult:
     """Return the parent's result with the collections that were not compared."""
     unlisted = [
-        Gap(path=(name,), cause=GapCause.UNLISTED, fixable=True, fault=error.fault)
+        Gap(path=(name,), cause=GapCause.UNLISTED, fixable=True, fault=error.fault, error_code=error.code)
         for name, error in children.failures.items()
     ]
     resource = replace(resource, gaps=(*resource.gaps, *children.gaps, *unlisted))

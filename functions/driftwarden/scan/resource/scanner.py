@@ -412,6 +412,7 @@ def _summarize_coverage(
 def _describe_failed_read(record: ResourceState, failure: ReadFailure) -> ResourceScanResult:
     """Return the result for a resource that could not be read."""
     result = build_uncompared_result(record, NotComparedCause.READ_FAILED, failure.reason, failure.fault)
+    result = replace(result, resource=replace(result.resource, error_code=failure.code))
     if is_withheld_read(failure, record.resource_type):
         whole_resource = ()
         return replace(result, resource=replace(result.resource, withheld_paths=(whole_resource,)))

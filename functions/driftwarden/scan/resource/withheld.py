@@ -34,7 +34,13 @@ def list_denied_gaps(live: Properties, context: ReadContext) -> list[Gap]:
         if leaf is UNKNOWN and int not in map(type, path) and not is_within(path, explained):
             errors[path] = ReadError("AWS did not return the value. Run the scan again.")
     return [
-        Gap(path=path, reason=f"{format_path(path)} not compared: {error}", fixable=True, fault=error.fault)
+        Gap(
+            path=path,
+            reason=f"{format_path(path)} not compared: {error}",
+            fixable=True,
+            fault=error.fault,
+            error_code=error.code,
+        )
         for path, error in errors.items()
     ]
 
