@@ -21,6 +21,7 @@ from driftwarden.cli.lookup import source_search
 from driftwarden.core.installation import DEPLOYED_ENV_VAR
 from driftwarden.fleet.deployment import region_search
 from driftwarden.fleet.deployment.region_search import CACHE_ENV_VAR
+from driftwarden.scan.cloudtrail import event_history
 from driftwarden.scan.read import quotas, scheduler
 from driftwarden.state.ownership import lookup
 
@@ -109,7 +110,7 @@ def isolate_test(
 def _skip_retry_delays(monkeypatch: pytest.MonkeyPatch) -> None:
     """Skip backoff and rate limit delays in tests that use an in-process emulator."""
     without_sleep = SimpleNamespace(sleep=lambda seconds: None, monotonic=time.monotonic)
-    for module in (botocore.endpoint, quotas, scheduler):
+    for module in (botocore.endpoint, event_history, quotas, scheduler):
         monkeypatch.setattr(module, "time", without_sleep)
 
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 import pytest
 
 from tests.support.memory.fixtures import memory_environment
+from tests.support.memory.one_thread import one_thread
 from tests.support.memory.shops import PUBLIC, Shops, summarize
 from tests.support.memory.tool_estate import MemoryAccount
 
-__all__ = ["memory_environment"]
+__all__ = ["memory_environment", "one_thread"]
 
 PUBLIC_QUEUE = [("drift", "critical", 1)]
 

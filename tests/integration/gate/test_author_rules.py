@@ -35,7 +35,6 @@ def _edit_and_scan(
         return respond(operation, arguments)
 
     monkeypatch.setattr(gate.calls, "before", intercept)
-    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
     response = gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
     assert response["exitStatus"] == {"Tuner": 0, "Intruder": 1}[request.param]
     gate.harness.alerts()

@@ -15,10 +15,11 @@ from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.infra.alarms import AlarmSimulator
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.listed_stacks import UNAVAILABLE, ListedStacks
+from tests.support.memory.one_thread import one_thread
 from tests.support.paths import ROOT
 from tests.support.workers import build_once
 
-__all__ = ["memory_environment"]
+__all__ = ["memory_environment", "one_thread"]
 
 NAMES: Final = [f"Shop{letter}" for letter in "ABCDEFGHIJKL"]
 FLEET: Final = '[[fleets]]\nname = "all"\n'

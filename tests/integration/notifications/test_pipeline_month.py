@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from operator import itemgetter
 
@@ -53,11 +52,8 @@ class Month:
         self._fleet = CloudTrailFleet(self.account, monkeypatch, has_events=has_events)
         self.account.on_write = self._fleet.log_write
         self._read_count = 0
-        # No alert depends on the status page or on these threads, and both are slow.
+        # No alert depends on the status page, which is slow to render.
         monkeypatch.setattr("coordinate_fleet.summary.render_fleet_page", lambda *_: b"")
-        monkeypatch.setattr(
-            "driftwarden.core.concurrency.ThreadPoolExecutor", lambda _: ThreadPoolExecutor(1)
-        )
 
     def play(self, *, is_answered: bool) -> None:
         steps = self.account.plan_month()

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.memory.fixtures import memory_environment  # noqa: F401
 from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.one_thread import one_thread  # noqa: F401
 from tests.support.memory.unmanaged import CLOUDFORMATION, CreationFleet
 from tests.support.scan.cloudtrail_records import build_role_session
 

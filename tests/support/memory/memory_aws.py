@@ -123,6 +123,17 @@ class MemoryAws:
         self.versions.setdefault(key, []).append(self.objects.pop(key, None))
         self.objects |= {} if body is None else {key: body}
 
+    def _list_objects(self, prefix: str, start_after: str) -> dict[str, Any]:
+        objects = self.objects.copy()  # Another thread may write meanwhile.
+        # A month leaves thousands of reports, so only the matching keys are sorted.
+        keys = sorted(key for key in objects if key.startswith(prefix) and key > start_after)
+        now = datetime.now(UTC)
+        contents = [
+            {"Key": key, "ETag": _etag(objects[key]), "LastModified": now, "Size": len(objects[key])}
+            for key in keys
+        ]
+        return {"Contents": contents}
+
     def _list_versions(self, key: str) -> dict[str, Any]:
         page: dict[str, list[Any]] = {"Versions": [], "DeleteMarkers": []}
         for number, body in reversed(list(enumerate(self.versions.get(key, ())))):
@@ -146,13 +157,7 @@ class MemoryAws:
         if operation == "HeadBucket":
             return {}
         if "Key" not in request:
-            return {
-                "Contents": [
-                    {"Key": key, "ETag": _etag(body), "LastModified": datetime.now(UTC), "Size": len(body)}
-                    for key, body in sorted(self.objects.items())
-                    if key.startswith(request.get("Prefix", "")) and key > request.get("StartAfter", "")
-                ]
-            }
+            return self._list_objects(request.get("Prefix", ""), request.get("StartAfter", ""))
         key = request["Key"]
         self.reads += [key] if operation == "GetObject" else []
         if key in self.denied:

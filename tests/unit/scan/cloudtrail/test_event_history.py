@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
-
 from driftwarden.core.errors import PublishError
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
@@ -13,11 +11,6 @@ from tests.support.scan.fake_cloudtrail import ACCOUNT, NOW, QUEUE, FakeCloudTra
 from tests.support.tables import table
 
 WINDOW = ("2026-03-01T11:00:00Z", NOW)
-
-
-@pytest.fixture(autouse=True)
-def _skip_delays(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
 
 
 @table(

@@ -16,7 +16,7 @@ from driftwarden.core.redacted import NO_PATH
 from driftwarden.findings.model.author import Author
 from driftwarden.resources.registry import list_types
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
-from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, REQUEST_INTERVAL_SECONDS
+from driftwarden.scan.cloudtrail.event_history import MAX_PAGES
 from driftwarden.scan.cloudtrail.event_sources import get_event_region, get_event_source
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from tests.support.memory.memory_aws import build_client_error
@@ -43,11 +43,6 @@ def make_event(**more: Any) -> dict[str, Any]:
         "readOnly": False,
         **more,
     }
-
-
-@pytest.fixture(autouse=True)
-def _skip_delays(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
 
 
 def attribute(*records: dict[str, Any], **options: Any) -> Any:
@@ -318,9 +313,6 @@ class TestLookup:
         assert trail.requests[0]["StartTime"] == trail.requests[0]["EndTime"] - timedelta(days=90)
 
     def test_requests_use_half_of_the_quota(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(
-            "driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", REQUEST_INTERVAL_SECONDS
-        )
         sleeps: list[float] = []
         clock = SimpleNamespace(monotonic=lambda: sum(sleeps), sleep=sleeps.append)
         monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.time", clock)

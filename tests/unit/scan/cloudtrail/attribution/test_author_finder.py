@@ -6,8 +6,6 @@ from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock
 
-import pytest
-
 from driftwarden.core.model import ResourceState, SourceKind, StackRef
 from driftwarden.findings.model.author import Author, AuthorState, Writer
 from driftwarden.findings.model.parts import Attribution
@@ -28,11 +26,6 @@ FAMILY = f"arn:aws:ecs:us-east-1:{ACCOUNT}:task-definition/"
 SERVICE = ResourceState(
     logical_id="Web", resource_type="AWS::ECS::Service", physical_id="shop|web", properties={}
 )
-
-
-@pytest.fixture(autouse=True)
-def _skip_delays(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
 
 
 def sign(record: Record, role: str, time: str, **identity: str) -> Record:

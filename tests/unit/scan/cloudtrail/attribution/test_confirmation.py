@@ -53,11 +53,6 @@ UPLOAD = build_code_upload("api", CODE.live)
 CONFIGURE = build_function_update("api")
 
 
-@pytest.fixture(autouse=True)
-def _skip_delays(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
-
-
 def sign(record: Record, role: str = "Release", time: str = "11:30") -> Record:
     identity = build_role_session(role, ACCOUNT)
     return record | {"eventID": role + time, "userIdentity": identity, "eventTime": f"2026-03-01T{time}:00Z"}
