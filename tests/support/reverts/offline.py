@@ -28,6 +28,8 @@ def scan(record: ResourceState, live: Properties) -> StackScanDetails:
 
 def scan_case(case: Case, *, has_capture: bool = False, **fields: Any) -> StackScanDetails:
     kind, path, *values = case
+    declared: dict[str, Any]
+    live: dict[str, Any]
     declared, live = (
         {} if value is None else replace_value({}, tuple(path.split(".")), value) for value in values
     )

@@ -69,7 +69,8 @@ CASES: dict[str, tuple[dict[str, Any], bool]] = {
 
 def build_history(stack: str = "Shop", **fields: Any) -> FindingHistory:
     defaults = {"stack": stack, "region": "us-east-1", "revision": "r", "scanned_at": SCANNED, "services": {}}
-    return FindingHistory.model_construct(**({"source": SourceKind.CDKD} | defaults | fields))
+    values: dict[str, Any] = {"source": SourceKind.CDKD, **defaults, **fields}
+    return FindingHistory.model_construct(**values)
 
 
 @pytest.mark.parametrize("case", CASES)

@@ -68,15 +68,15 @@ def make_gap(**fields: Any) -> AlertGap:
 
 def make_cause(**fields: Any) -> AlertCause:
     counts = {"update_count": 1, "variant_count": 1, "stack_count": 1, "account_count": 1}
-    return AlertCause(**{"kind": "drift", "severity": HIGH, "topic": "Topic"} | counts | fields)
+    values: dict[str, Any] = {"kind": "drift", "severity": HIGH, "topic": "Topic", **counts, **fields}
+    return AlertCause(**values)
 
 
 def make_document(**fields: Any) -> AlertDocument:
     lists = ("findings", "unverified", "accepted", "transient", "closed", "problems", "notices")
     values: dict[str, Any] = {name: [] for name in (*lists, "not_compared", "notes", "next_steps", "causes")}
-    return AlertDocument.model_construct(
-        **values | {"kind": "drift", "omitted": {}, "severities": {}} | fields
-    )
+    values |= {"kind": "drift", "omitted": {}, "severities": {}}
+    return AlertDocument.model_construct(**values | fields)
 
 
 def format_group(causes: list[AlertCause], **fields: Any) -> list[str]:

@@ -35,7 +35,7 @@ def _convert_s3(description: Mapping[str, Any]) -> dict[str, Any]:
 
 def _convert_extended_s3(description: Mapping[str, Any]) -> dict[str, Any]:
     extended: dict[str, Any] = _drop_empty_objects(pick(*_EXTENDED, S3BackupMode="S3BackupMode")(description))
-    result = _convert_s3(description) | {name: {} for name in _EXTENDED} | extended
+    result: dict[str, Any] = _convert_s3(description) | {name: {} for name in _EXTENDED} | extended
     result["S3BackupConfiguration"] = {}
     if backup := description.get("S3BackupDescription"):
         result["S3BackupConfiguration"] = _convert_s3(backup)

@@ -170,7 +170,7 @@ def test_service_managed_rule_is_refused(desired: dict[str, Any]) -> None:
 def test_full_rule_loses_the_added_target_before_it_gets_the_declared_one() -> None:
     *kept, added, declared = ({"Id": name, "Arn": QUEUE} for name in "abcdef")
     full = build_client_error("LimitExceededException", "PutTargets")
-    responses = build_responses(*kept, added, **SCHEDULED) | {"PutTargets": [full, {}]}
+    responses: dict[str, Any] = build_responses(*kept, added, **SCHEDULED) | {"PutTargets": [full, {}]}
     requests = capture_writes(RULE, responses, {"Targets": [*kept, declared]})
     assert [name for name, _ in requests] == ["PutTargets", "RemoveTargets", "PutTargets"]
 

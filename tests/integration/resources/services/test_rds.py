@@ -209,7 +209,7 @@ def test_subnet_group_is_sent_whole() -> None:
 
 def test_subnet_group_is_never_emptied(databases: DatabaseFixture) -> None:
     databases.create_subnet_group()
-    baseline = databases.sandbox.read("Orders") | {"SubnetIds": []}
+    baseline: dict[str, Any] = databases.sandbox.read("Orders") | {"SubnetIds": []}
     template: dict[str, Any] = {"SubnetIds": []}
     databases.sandbox.record(
         "Orders", "AWS::RDS::DBSubnetGroup", "orders", template, observedProperties=baseline

@@ -58,7 +58,8 @@ OPEN = TrackedFinding(
 
 def close(*recent: Revision, number: int = 2, **fields: Any) -> TrackedFinding:
     revisions = Revisions(number=number, values=(VALUE,), recent=recent)
-    return replace(OPEN, revisions=revisions, **{"state": FindingState.RESOLVED} | fields)
+    fields.setdefault("state", FindingState.RESOLVED)
+    return replace(OPEN, revisions=revisions, **fields)
 
 
 def report(level: SeverityLevel = MEDIUM, **fields: Any) -> Any:

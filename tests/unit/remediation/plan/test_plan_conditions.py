@@ -86,7 +86,8 @@ def make_removal(*warnings: str, **fields: Any) -> RemovableResource:
 def test_each_warning_is_listed_once(
     content: dict[str, Any], with_removals: list[str], without_removals: list[str]
 ) -> None:
-    plan = PlanContent.model_construct(**{"resources": ()} | content)
+    fields: dict[str, Any] = {"resources": (), **content}
+    plan = PlanContent.model_construct(**fields)
     assert [text for _, text in list_plan_warnings(plan)] == with_removals
     assert [text for _, text in list_plan_warnings(plan, removals=False)] == without_removals
 
