@@ -1,4 +1,4 @@
-"""The last step of a scan: a listed stack delivers its alerts, and a fleet's stack asks the fleet to."""
+"""Delivers a listed stack's alerts after its scan. A fleet's stack asks the fleet to deliver them."""
 
 from __future__ import annotations
 

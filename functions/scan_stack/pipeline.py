@@ -1,4 +1,4 @@
-"""The first step of a scan: loads a stack's state and scans its resources.
+"""Loads a stack's state and scans its resources.
 
 A partial scan reads only the resources of a change event (an event scan), or those of some `services`.
 """

@@ -1,4 +1,4 @@
-"""The third step of a scan: sends its findings to the sinks and the event log, and records that.
+"""Sends a scan's findings to the sinks and the event log, and records that.
 
 A sink is Security Hub or an EventBridge bus. One that fails becomes a problem, which the next step alerts.
 """

@@ -1,4 +1,4 @@
-"""The second step of a scan: stores its findings and its report. If one fails, the other is still stored."""
+"""Stores a scan's findings and its report. If one fails, the other is still stored."""
 
 from __future__ import annotations
 

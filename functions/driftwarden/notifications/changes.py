@@ -18,7 +18,7 @@ from driftwarden.findings.model.finding import END_REASONS, FindingState, Revisi
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import ResourceNames
 from driftwarden.findings.model.sent import SentAlert
-from driftwarden.findings.tracking.revisions import MAX_DEFERRAL
+from driftwarden.findings.tracking.revisions import MAX_HOLD
 from driftwarden.notifications.digest.queue import ChangeAction
 from driftwarden.reports.description import (
     PARTLY_UNDONE,
@@ -49,8 +49,8 @@ class FindingChange:
         previous_identities: Those that set the value which this change replaced.
         names: The writers as messages name them.
         is_pending: Event history may still add to `identities`.
-        may_have_bystander: The list may still shrink. For example, CloudTrail shows that Ann changed some
-            attribute of the queue, and minutes later that Bob set this one.
+        may_have_bystander: `identities` may include someone who changed another property. For example,
+            CloudTrail shows that Ann changed the queue, and only minutes later that Bob set this value.
         predates_scans: See `Author.predates_scans`.
         is_by_service: So far, an AWS service is the only writer, and it is known to have made the change.
         can_wait: The next lookup comes soon enough to wait for that.
@@ -257,7 +257,7 @@ class ChangeReader:
         )
 
     def _describe(self, revision: Revision) -> FindingChange:
-        is_in_time = self._now < shift_timestamp(revision.seen_at, MAX_DEFERRAL)
+        is_in_time = self._now < shift_timestamp(revision.seen_at, MAX_HOLD)
         # A trusted value is still open if its author was confirmed after the rules were applied.
         is_still_open = self._finding.is_open and revision.number == self._revisions.number
         may_be_hidden = (revision.is_trusted and is_still_open) or _may_be_by_rule_role(revision)

@@ -1,7 +1,8 @@
 """Decides whether a change is sent at once or in the next digest. No I/O.
 
-`TimingRule._judge` is the table in `docs/explanation/alerts.md`. For example, a pipeline's first release is
-sent at once, because its role is new. Its later releases go to the digest. A person's edits never do.
+`TimingRule._judge` implements "The alert rule" in `docs/explanation/alerts.md`, with its exceptions and the
+wait for CloudTrail. For example, a pipeline's first release is sent at once, because its role is new. Its
+later releases go to the digest. A value that a person sets never does.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ class Timing(IntEnum):
     """A `by` rule hides it."""
     DIGEST = auto()
     AWAITS_AUTHOR = auto()
+    """It would go to the digest, but the next lookup may show another author, which makes it an alert."""
     AT_ONCE = auto()
 
 

@@ -52,7 +52,8 @@ class CloudTrailFleet(MemoryFleet):
 
     def log_write(self, record: Record) -> None:
         """Log a write that has just happened."""
-        record = deepcopy(record)
+        # The change watcher drops an event that names no account.
+        record = {"recipientAccountId": ACCOUNT, **deepcopy(record)}
         self.cloudtrail.log(record, HISTORY_DELAY)
         if self._has_events:
             due = datetime.fromisoformat(record["eventTime"]) + _BATCH_WINDOW

@@ -13,7 +13,7 @@ from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, Revision, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
-from driftwarden.findings.tracking.revisions import MAX_DEFERRAL
+from driftwarden.findings.tracking.revisions import MAX_HOLD
 
 _HOURLY_INTERVAL: Final = timedelta(minutes=75)
 """The longest time between the runs of an hourly schedule, which has a flexible window."""
@@ -22,11 +22,11 @@ _HOURLY_INTERVAL: Final = timedelta(minutes=75)
 def can_wait_for_author(revision: Revision, before: FindingHistory, evidence: ScanEvidence) -> bool:
     """Return whether CloudTrail can still change the author, and the next scan is soon enough to decide.
 
-    The wait depends on the revision's age:
+    That can be so even if a person is already named, because another writer may still appear. The scans
+    must be at least hourly, with two exceptions that keep an alert from waiting for a second hour:
 
-    1. Older than `EVENT_HISTORY_LAG`: only if the next lookup comes before `MAX_DEFERRAL` ends.
-    2. Younger, but a second full scan still finds no role: only if scans are frequent.
-    3. Otherwise: if scans are at least hourly.
+    - For a revision older than `EVENT_HISTORY_LAG`, the next lookup must come before `MAX_HOLD` ends.
+    - If a second full scan still finds no role, the scans must be minutes apart.
     """
     author = revision.author
     if author is None or author.confirmed_role or author.query is None:
@@ -38,7 +38,7 @@ def can_wait_for_author(revision: Revision, before: FindingHistory, evidence: Sc
     next_scan_within = evidence.inputs.next_scan_within
     if has_elapsed(revision.seen_at, now, EVENT_HISTORY_LAG):
         next_lookup = max(next_scan_within, EVENT_HISTORY_LAG)
-        return not has_elapsed(revision.seen_at, now, MAX_DEFERRAL - next_lookup)
+        return not has_elapsed(revision.seen_at, now, MAX_HOLD - next_lookup)
     is_second_full_scan = not evidence.document.is_partial and revision.seen_at <= before.scanned_at
     if is_second_full_scan and not author.role:
         # Only frequent scans may wait for several runs. Zero means that the interval is unknown.
@@ -59,7 +59,7 @@ def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:
     latest = revisions.find(revisions.number)
     if finding.is_open and latest and latest.trusted_roles:
         # A value whose author was confirmed after the rules were applied is hidden by the next scan.
-        is_recent = not has_elapsed(latest.seen_at, history.updated_at, MAX_DEFERRAL)
+        is_recent = not has_elapsed(latest.seen_at, history.updated_at, MAX_HOLD)
         if latest.can_wait or (latest.is_trusted and is_recent):
             return True
 

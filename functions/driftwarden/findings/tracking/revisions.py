@@ -21,7 +21,7 @@ from driftwarden.findings.tracking.ends import is_still_closed
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.reports.document import ScanReport
 
-MAX_DEFERRAL: Final = timedelta(hours=1)
+MAX_HOLD: Final = timedelta(hours=1)
 """Limits how long a deployment of this or another stack, or a stale lock, can delay an alert."""
 
 
@@ -135,7 +135,7 @@ def _may_be_deployment_step(finding: TrackedFinding, document: ScanReport) -> bo
     return (
         bool(document.during_deployment)
         and finding.level is not SeverityLevel.CRITICAL
-        and not has_elapsed(finding.revisions.pending_since or now, now, MAX_DEFERRAL)
+        and not has_elapsed(finding.revisions.pending_since or now, now, MAX_HOLD)
     )
 
 

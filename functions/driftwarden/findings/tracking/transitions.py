@@ -22,7 +22,7 @@ from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.findings.tracking.gaps import follow_gaps
 from driftwarden.findings.tracking.grants import compare_grants
 from driftwarden.findings.tracking.revisions import (
-    MAX_DEFERRAL,
+    MAX_HOLD,
     confirm_end,
     confirm_value,
     track_rating,
@@ -143,10 +143,10 @@ def _reopen_suppressed(old: TrackedFinding, new: TrackedFinding) -> TrackedFindi
 
 
 def _limit_deferral(finding: TrackedFinding, evidence: ScanEvidence) -> TrackedFinding:
-    """Stop waiting for another stack's deployment if the next scan may come after `MAX_DEFERRAL`."""
+    """Stop waiting for another stack's deployment if the next scan may come after `MAX_HOLD`."""
     if not finding.assessment.awaits_deployment:
         return finding
-    max_wait = MAX_DEFERRAL - evidence.inputs.next_scan_within
+    max_wait = MAX_HOLD - evidence.inputs.next_scan_within
     if not has_elapsed(finding.timeline.first_seen, evidence.document.finished_at, max_wait):
         return finding
     return replace(finding, assessment=replace(finding.assessment, awaits_deployment=False))

@@ -25,7 +25,7 @@ from driftwarden.core.finding_status import CERTAINTIES, Certainty
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, Writer
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
-from driftwarden.findings.tracking.revisions import MAX_DEFERRAL
+from driftwarden.findings.tracking.revisions import MAX_HOLD
 from driftwarden.scan.cloudtrail.attribution.effects import Effect
 
 MAX_IDENTITIES: Final = 20
@@ -155,7 +155,7 @@ def _await_write(author: Author, search: Search) -> Author:
     """Complete an author whose value no record explains. One may still arrive."""
     if not search.is_complete:
         return replace(author, doubt=_INCOMPLETE)
-    if has_elapsed(search.query.seen_at, search.now, MAX_DEFERRAL):
+    if has_elapsed(search.query.seen_at, search.now, MAX_HOLD):
         return replace(author, doubt=_NO_WRITE)
     return build_pending_author(author.identities, _NO_WRITE, search)
 
