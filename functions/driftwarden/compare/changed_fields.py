@@ -36,7 +36,7 @@ from driftwarden.core.changed_fields import (
 from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.keyed_lists import list_element_names
-from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.pairing import (
     MIN_SIMILARITY,
     SAME_NAME,
@@ -366,7 +366,7 @@ class _RuleLocator(_Locator):
         added = {item.path[depth:] for item in self._finder.find_inside(self.prop, expected, live)}
         for key in keys:
             uncertain = self._finder.iter_unexplained(self.prop, live, key)
-            found: dict[Path, FieldKind] = dict.fromkeys(uncertain, FieldKind.UNCERTAIN)
+            found: dict[PropertyPath, FieldKind] = dict.fromkeys(uncertain, FieldKind.UNCERTAIN)
             for path in sorted((path for path in added if path[:1] == (key,)), key=str):
                 found = {other: kind for other, kind in found.items() if other[: len(path)] != path}
                 found[path] = FieldKind.UNDECLARED
@@ -406,7 +406,7 @@ def _is_identical(expected: Any, live: Any) -> bool:
     return bool(expected == live) and _find_booleans(expected) == _find_booleans(live)
 
 
-def _find_booleans(value: Any) -> set[Path]:
+def _find_booleans(value: Any) -> set[PropertyPath]:
     return {path for path, leaf in iter_leaves(value) if isinstance(leaf, bool)}
 
 

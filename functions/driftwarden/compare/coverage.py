@@ -22,7 +22,7 @@ from driftwarden.compare.rules.blocks import is_disabled, is_empty, is_false_or_
 from driftwarden.compare.rules.name_rules import DEPLOY_INPUT
 from driftwarden.compare.rules.properties import get_record_context, to_wildcard_path
 from driftwarden.core.findings import Gap
-from driftwarden.core.model import Path, Properties, ResourceState
+from driftwarden.core.model import Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration
@@ -32,7 +32,7 @@ NOT_RETURNED_REASON: Final = "AWS did not return it"
 WRITE_ONLY_REASON: Final = "write-only: the read never returns it"
 UNSUPPORTED_REASON: Final = "this version of Driftwarden cannot read it"
 
-_DeclaredValues: TypeAlias = Sequence[tuple[Path, Any]]
+_DeclaredValues: TypeAlias = Sequence[tuple[PropertyPath, Any]]
 """The declared values at one schema path. There can be several inside a list."""
 
 
@@ -40,11 +40,13 @@ class _MissingField(NamedTuple):
     """A declared value that the read lacks. Unlike `prop.path`, `path` has list indexes."""
 
     prop: PropertyContext
-    path: Path
+    path: PropertyPath
     value: Any
 
 
-def find_gaps(record: ResourceState, live: Properties, differing: Collection[Path] = ()) -> tuple[Gap, ...]:
+def find_gaps(
+    record: ResourceState, live: Properties, differing: Collection[PropertyPath] = ()
+) -> tuple[Gap, ...]:
     """Return the declared values, at any depth, that were not compared. The user can clear none of them.
 
     Args:
@@ -70,22 +72,22 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
     return tuple(gaps[path] for path in sorted(gaps, key=str))
 
 
-def _is_reported(path: Path, differing: Collection[Path]) -> bool:
+def _is_reported(path: PropertyPath, differing: Collection[PropertyPath]) -> bool:
     # A list is reported as a whole, so look for a difference at the path before any index.
     outside_lists = tuple(takewhile(lambda step: isinstance(step, str), path))
     return overlaps(outside_lists, differing)
 
 
-def is_editable(resource_type: str, path: Path) -> bool:
+def is_editable(resource_type: str, path: PropertyPath) -> bool:
     """Return False for a value that cannot change or is only an input to the deploy: it is no gap."""
     return not is_within(to_wildcard_path(path), _list_uneditable(resource_type))
 
 
 @cache
-def _list_uneditable(resource_type: str) -> list[Path]:
+def _list_uneditable(resource_type: str) -> list[PropertyPath]:
     spec = get_declaration(resource_type)
     schema = get_schema(resource_type)
-    paths: list[Path] = []
+    paths: list[PropertyPath] = []
     if spec:
         paths += (tuple(path.split(".")) for path in (*spec.deploy_inputs, *spec.immutable))
     if schema:
@@ -95,7 +97,7 @@ def _list_uneditable(resource_type: str) -> list[Path]:
     return paths
 
 
-def list_unneeded_paths(record: ResourceState, live: Properties) -> list[Path]:
+def list_unneeded_paths(record: ResourceState, live: Properties) -> list[PropertyPath]:
     """Return the declared paths whose values neither the read nor the comparison needs.
 
     Args:

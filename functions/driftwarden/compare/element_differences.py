@@ -17,7 +17,7 @@ from driftwarden.compare.rules.elements import has_elements, index_elements, is_
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.pairing import ListIndex, find_unmatched
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
@@ -152,7 +152,7 @@ class _KeyedElements:
         return any(self.differ.matches_template(self.prop.element, default, element) for default in defaults)
 
 
-def _index_map(prop: PropertyContext, value: Any) -> dict[Path, Any]:
+def _index_map(prop: PropertyContext, value: Any) -> dict[PropertyPath, Any]:
     """Return the entries of a map with user-defined keys, by the paths that they have in a declared map.
 
     The map may be the only field of `value`, as in `Environment.Variables`. Other values have no entries.

@@ -17,7 +17,7 @@ from driftwarden.compare.rules.context import ComparisonContext, ComparisonResul
 from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Suppression, SuppressionKind
-from driftwarden.core.model import Path, Properties, ResourceState
+from driftwarden.core.model import Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import overlaps
 
 
@@ -50,7 +50,10 @@ def find_differences(
 
 
 def _iter_foreign(
-    differ: ResourceDiffer, live: Properties, with_foreign_values: ComparisonResult, reported: list[Path]
+    differ: ResourceDiffer,
+    live: Properties,
+    with_foreign_values: ComparisonResult,
+    reported: list[PropertyPath],
 ) -> Iterator[Difference]:
     """Yield the values that other stacks declare, as suppressed differences."""
     for item in _split_all(differ, live, with_foreign_values):
@@ -80,7 +83,7 @@ def _hide_secret_parents(differences: list[Difference]) -> list[Difference]:
 
 
 def _split_all(differ: ResourceDiffer, live: Properties, result: ComparisonResult) -> list[Difference]:
-    found: dict[Path, Difference] = {}
+    found: dict[PropertyPath, Difference] = {}
     undeclared = [replace(item, kind=Kind.UNDECLARED) for item in result.undeclared]
     for whole in (*result.changes, *undeclared):
         for difference in split_difference(differ, live, whole):

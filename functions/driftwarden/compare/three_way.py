@@ -23,14 +23,14 @@ from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_nodes
 from driftwarden.resources.spec.tags import is_tag_property
 
 
 def find_contradictions(
     record: ResourceState, template: Properties, actual: Properties, context: ComparisonContext
-) -> list[Path]:
+) -> list[PropertyPath]:
     """Return the declared paths at which `actual` differs in meaning from the resolved `template`.
 
     Only properties that cdkd captures count, because `compare` checks the others against the template anyway.
@@ -73,7 +73,9 @@ def _drop_undeclared_attachments(
     return kept
 
 
-def _iter_extra_entries(record: ResourceState, template: Properties, actual: Properties) -> Iterator[Path]:
+def _iter_extra_entries(
+    record: ResourceState, template: Properties, actual: Properties
+) -> Iterator[PropertyPath]:
     """Yield the undeclared entries of the declared maps that AWS never adds to."""
     root = get_root_context(record.resource_type)
     for path in sorted(path for path, prop in root.rules.property_specs.items() if prop.never_defaulted):

@@ -20,7 +20,7 @@ from driftwarden.compare.rules.elements import get_property, index_elements, unw
 from driftwarden.compare.severity.unsafe import is_unsafe_value
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, is_within, overlaps
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
@@ -78,7 +78,7 @@ def find_unsafe_values(
 
 def _list_unsafe_captured_paths(
     record: ResourceState, capture: Properties, context: ComparisonContext
-) -> list[Path]:
+) -> list[PropertyPath]:
     configured = {}
     for name, value in capture.items():
         # A reader's placeholder for a missing object, such as Block Public Access, is not a configured value.

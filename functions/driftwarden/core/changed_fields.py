@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 import orjson
 
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, Path, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted, RedactedPath
 
 NO_INDEX: Final = -1
@@ -48,8 +48,8 @@ class FieldPosition(NamedTuple):
     `level` is the field's own severity, once the difference is rated.
     """
 
-    expected: Path = ()
-    live: Path = ()
+    expected: PropertyPath = ()
+    live: PropertyPath = ()
     kind: FieldKind = FieldKind.CHANGED
     level: SeverityLevel | None = None
 
@@ -149,7 +149,7 @@ def narrow_to_element(
     """
     element = positions[0].element
 
-    def reset_indexes(path: Path) -> Path:
+    def reset_indexes(path: PropertyPath) -> PropertyPath:
         steps = list(path)
         for depth, step in enumerate(element.live):
             if isinstance(step, int):
@@ -163,7 +163,7 @@ def narrow_to_element(
     return _narrow(expected, element.expected), _narrow(live, element.live), narrowed
 
 
-def _narrow(value: Any, path: Path) -> Any:
+def _narrow(value: Any, path: PropertyPath) -> Any:
     """Keep the part at a path. Keep the scalars beside it too, because one of them may be its name."""
     if not path:
         return value

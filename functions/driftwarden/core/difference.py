@@ -10,7 +10,7 @@ from driftwarden.core.answer import NO, Answer
 from driftwarden.core.changed_fields import FieldPosition
 from driftwarden.core.evidence import Evidence
 from driftwarden.core.findings import ExpectedFrom, Kind, Suppression, SuppressionKind
-from driftwarden.core.model import ABSENT, Path, Severity
+from driftwarden.core.model import ABSENT, PropertyPath, Severity
 from driftwarden.core.redacted import NO_PATH, RedactedPath
 
 
@@ -43,7 +43,7 @@ class Difference:
         snapshot_change: The edit of undeclared fields in the same value, which only the snapshot shows.
     """
 
-    path: Path = field(repr=False)
+    path: PropertyPath = field(repr=False)
     expected: object = field(default=ABSENT, repr=False)
     live: object = field(default=ABSENT, repr=False)
     kind: Kind = Kind.MODIFIED

@@ -11,7 +11,7 @@ from driftwarden.core.changed_fields import ChangedField
 from driftwarden.core.evidence import Evidence
 from driftwarden.core.faults import Fault
 from driftwarden.core.finding_status import FindingStatus
-from driftwarden.core.model import NotComparedCause, Outcome, Path, StackRef, StateOrigin
+from driftwarden.core.model import NotComparedCause, Outcome, PropertyPath, StackRef, StateOrigin
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted, RedactedPath
 from driftwarden.core.severity import Severity, SeverityLevel
@@ -196,7 +196,7 @@ class Gap:
         potential_severity: How severe an edit at this path could be. Lists of gaps are sorted by it.
     """
 
-    path: Path
+    path: PropertyPath
     cause: GapCause = GapCause.UNRETURNED
     reason: str = ""
     fixable: bool = False
@@ -207,7 +207,7 @@ class Gap:
     acknowledged_by: str = ""
     potential_severity: SeverityLevel = field(default=SeverityLevel.MEDIUM, compare=False)
 
-    def hides(self, path: Path) -> bool:
+    def hides(self, path: PropertyPath) -> bool:
         """Return whether a difference at a path could have been missed because of this gap."""
         if self.cause is GapCause.UNRETURNED and not self.fixable:
             # A field that no read returns is no part of a finding on the list or object around it.
@@ -248,10 +248,12 @@ class ResourceResult:
     references_unresolved: bool = False
     gaps: tuple[Gap, ...] = ()
     potential_severity: SeverityLevel | None = field(default=None, compare=False)
-    lists: Mapping[Path, tuple[Redacted, Redacted]] = field(default_factory=dict, compare=False, repr=False)
-    unknown_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
-    hashed_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
-    withheld_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
+    lists: Mapping[PropertyPath, tuple[Redacted, Redacted]] = field(
+        default_factory=dict, compare=False, repr=False
+    )
+    unknown_paths: tuple[PropertyPath, ...] = field(default=(), compare=False, repr=False)
+    hashed_paths: tuple[PropertyPath, ...] = field(default=(), compare=False, repr=False)
+    withheld_paths: tuple[PropertyPath, ...] = field(default=(), compare=False, repr=False)
 
     def list_gaps(self, cause: GapCause) -> list[Gap]:
         """Return the gaps with one cause."""

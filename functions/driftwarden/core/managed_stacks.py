@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.core.formatting.paths import matches_path, parse_path
-from driftwarden.core.model import ABSENT, Path, SourceKind, StackRef
+from driftwarden.core.model import ABSENT, PropertyPath, SourceKind, StackRef
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +57,7 @@ class ManagingTool:
         """The tool and its advice for alerts and reports, without final punctuation."""
         return f"The stack is managed by {self.name}. {self.advice}"
 
-    def find_routine_change(self, resource_type: str, path: Path, expected: Any, live: Any) -> str:
+    def find_routine_change(self, resource_type: str, path: PropertyPath, expected: Any, live: Any) -> str:
         """Return the description of the routine change that explains a difference, or ""."""
         for change in self.routine:
             if change.resource_type != resource_type:

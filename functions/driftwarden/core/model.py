@@ -17,7 +17,7 @@ from driftwarden.core.stacks import StackId as StackId  # noqa: PLC0414
 from driftwarden.core.stacks import StackRef as StackRef  # noqa: PLC0414
 from driftwarden.core.stacks import StateOrigin as StateOrigin  # noqa: PLC0414
 
-Path: TypeAlias = tuple[str | int, ...]
+PropertyPath: TypeAlias = tuple[str | int, ...]
 """A property path, as map keys, element keys (see `compare/rules/elements.py`) and list indexes."""
 
 Properties: TypeAlias = Mapping[str, Any]
@@ -78,7 +78,7 @@ class Acceptance:
     """
 
     id: str
-    path: Path
+    path: PropertyPath
     accepted_by: str
     accepted_at: str
     value: Any = ABSENT
@@ -96,7 +96,7 @@ class UnknownValue:
     It `may_be_list` unless it is a part of a longer text. For `fault`, see `Gap`.
     """
 
-    path: Path
+    path: PropertyPath
     reason: str
     fixable: bool = False
     fault: Fault | None = None
@@ -125,7 +125,7 @@ class CurrentOutputs:
 
     resolved: Properties
     unresolved: Properties
-    paths: tuple[Path, ...]
+    paths: tuple[PropertyPath, ...]
     locators: tuple[str, ...] = ()
 
 
@@ -181,9 +181,9 @@ class ResourceState:
     attributes: Properties = field(default_factory=dict)
     provisioned_by: str = "sdk"
     baseline_refused: bool = False
-    no_echo_leaves: tuple[Path, ...] = ()
+    no_echo_leaves: tuple[PropertyPath, ...] = ()
     dependencies: tuple[str, ...] = ()
-    template_paths: tuple[Path, ...] = ()
+    template_paths: tuple[PropertyPath, ...] = ()
     unknown_values: tuple[UnknownValue, ...] = ()
     source_id: str = field(default="", repr=False)
     id_error: UnknownValue | None = None

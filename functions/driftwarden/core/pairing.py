@@ -14,7 +14,7 @@ from functools import cached_property
 from itertools import islice
 from typing import Any, Final, TypeAlias
 
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import iter_leaves
 
 Pairs: TypeAlias = dict[int, int]
@@ -136,7 +136,7 @@ def _list_terms(element: Any) -> list[Hashable]:
     return terms
 
 
-def _iter_values(element: Any) -> Iterator[tuple[Path, str]]:
+def _iter_values(element: Any) -> Iterator[tuple[PropertyPath, str]]:
     """Yield each scalar in lowercase, with its keys. List indexes are left out, so order does not count."""
     for path, leaf in iter_leaves(element):
         keys = tuple(step for step in path if isinstance(step, str))

@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 
 
-def is_within(path: Path, parents: Iterable[Path]) -> bool:
+def is_within(path: PropertyPath, parents: Iterable[PropertyPath]) -> bool:
     """Return whether `path` equals or is nested in one of `parents`."""
     return any(path[: len(parent)] == parent for parent in parents)
 
 
-def overlaps(path: Path, others: Iterable[Path]) -> bool:
+def overlaps(path: PropertyPath, others: Iterable[PropertyPath]) -> bool:
     """Return whether `path` equals, contains or is nested in one of `others`."""
     return any(path[: len(other)] == other[: len(path)] for other in others)
 
 
-def get_value(root: Any, path: Path) -> Any:
+def get_value(root: Any, path: PropertyPath) -> Any:
     """Return the value at a path of map keys, or ABSENT."""
     for step in path:
         if not isinstance(root, Mapping):
@@ -27,7 +27,7 @@ def get_value(root: Any, path: Path) -> Any:
     return root
 
 
-def replace_value(root: Any, path: Path, value: Any) -> Any:
+def replace_value(root: Any, path: PropertyPath, value: Any) -> Any:
     """Return a copy of `root` with one nested value replaced.
 
     Args:
@@ -74,7 +74,7 @@ def iter_fields(value: Any) -> Iterator[tuple[str, Any]]:
             yield from node.items()
 
 
-def iter_leaves(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+def iter_leaves(value: Any, path: PropertyPath = ()) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield everything but maps, lists and keys with its path, which includes list indexes."""
     if isinstance(value, Mapping):
         for key, item in value.items():
@@ -104,7 +104,7 @@ def map_keys(value: Any, convert: Callable[[str], str]) -> Any:
     return [map_keys(item, convert) for item in value]
 
 
-def iter_differing_paths(before: Any, after: Any, path: Path) -> Iterator[Path]:
+def iter_differing_paths(before: Any, after: Any, path: PropertyPath) -> Iterator[PropertyPath]:
     """Yield the paths, prefixed with `path`, at which two values are unequal. A list counts as one value."""
     if isinstance(before, Mapping) and isinstance(after, Mapping):
         for key in {**before, **after}:

@@ -8,7 +8,7 @@ documents create them; `tests/unit/test_architecture.py` lists the modules.
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final, NewType, cast
 
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 
 if TYPE_CHECKING:
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 else:
     Redacted = Any
 
-RedactedPath = NewType("RedactedPath", Path)
+RedactedPath = NewType("RedactedPath", PropertyPath)
 PrintedPath = NewType("PrintedPath", str)
 """A `RedactedPath` as `format_path` writes it."""
 

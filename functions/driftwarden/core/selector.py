@@ -14,7 +14,7 @@ from driftwarden.core.construct_paths import find_logical_id
 from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, matches_path, parse_path
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 
 NOT_SELECTED: Final = "not selected"
 _WHOLE_RESOURCE: Final = ()
@@ -24,7 +24,7 @@ _WHOLE_RESOURCE: Final = ()
 class ResourceSelector:
     """Selected paths by logical id. No paths selects the whole resource; no ids selects all resources."""
 
-    paths: Mapping[str, tuple[Path, ...]] = field(default_factory=dict)
+    paths: Mapping[str, tuple[PropertyPath, ...]] = field(default_factory=dict)
 
     @classmethod
     def parse(cls, texts: Iterable[str]) -> ResourceSelector:
@@ -47,13 +47,13 @@ class ResourceSelector:
         """Return whether any part of a resource is selected."""
         return not self.paths or logical_id in self.paths
 
-    def covers(self, logical_id: str, path: Path) -> bool:
+    def covers(self, logical_id: str, path: PropertyPath) -> bool:
         """Return whether a path or one of its ancestors is selected."""
         if not self.paths:
             return True
         return any(matches_path(prefix, path) for prefix in self._list_selected(logical_id))
 
-    def names(self, logical_id: str, path: Path) -> bool:
+    def names(self, logical_id: str, path: PropertyPath) -> bool:
         """Return whether a path itself is selected, rather than only an ancestor or its resource.
 
         The empty path is that of a deleted resource, which its logical id selects.
@@ -61,7 +61,7 @@ class ResourceSelector:
         selected = self._list_selected(logical_id)
         return any(len(own) == len(path) and matches_path(own, path) for own in selected)
 
-    def _list_selected(self, logical_id: str) -> list[Path]:
+    def _list_selected(self, logical_id: str) -> list[PropertyPath]:
         """Return the selected paths of a resource. The empty path stands for all of it."""
         if logical_id not in self.paths:
             return []
@@ -85,7 +85,7 @@ class ResourceSelector:
 SELECT_ALL: Final = ResourceSelector()
 
 
-def _parse_selection(text: str) -> tuple[str, tuple[Path, ...]]:
+def _parse_selection(text: str) -> tuple[str, tuple[PropertyPath, ...]]:
     """Return the logical id of an argument, and its property path, if any, which is in report notation."""
     name, colon, path = text.partition(":")
     if not name or (colon and not path):
@@ -100,9 +100,9 @@ def _parse_selection(text: str) -> tuple[str, tuple[Path, ...]]:
         ) from None
 
 
-def _merge(selections: Iterable[tuple[str, tuple[Path, ...]]]) -> ResourceSelector:
+def _merge(selections: Iterable[tuple[str, tuple[PropertyPath, ...]]]) -> ResourceSelector:
     """Combine the paths of each logical id. A whole resource includes any of its paths."""
-    merged: dict[str, tuple[Path, ...]] = {}
+    merged: dict[str, tuple[PropertyPath, ...]] = {}
     for name, paths in selections:
         if paths == _WHOLE_RESOURCE or merged.get(name) == _WHOLE_RESOURCE:
             merged[name] = _WHOLE_RESOURCE

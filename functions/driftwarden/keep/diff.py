@@ -10,7 +10,7 @@ import difflib
 from typing import Any, Final
 
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.keep.text.editing import TemplateText
 from driftwarden.secrets import MASK, Redactor
@@ -63,7 +63,7 @@ def _mask_line(line: str, redactor: Redactor) -> str:
     return escaped
 
 
-def _list_secret_paths(template: Template, redactor: Redactor) -> list[Path]:
+def _list_secret_paths(template: Template, redactor: Redactor) -> list[PropertyPath]:
     """Return the secret scalars, including the defaults and mapping entries that supply one in any stack.
 
     For `Password: !Ref Secret`, the name `Secret` stays readable. It is put into `supplier_names`, so that
@@ -84,7 +84,7 @@ def _list_secret_paths(template: Template, redactor: Redactor) -> list[Path]:
     return paths + [path for path, _ in leaves if _supplies_secret(path, supplier_names)]
 
 
-def _is_credential(template: Template, path: Path, value: Any) -> bool:
+def _is_credential(template: Template, path: PropertyPath, value: Any) -> bool:
     """Return whether a scalar is a credential, judging by the parameter or property that it belongs to."""
     declaration_path = path[:2]  # Such as `Resources.Database`.
     if _is_parameter_value(path):
@@ -96,13 +96,13 @@ def _is_credential(template: Template, path: Path, value: Any) -> bool:
     return bool(mask_credentials(value, names, type_name, lambda _: MASK) != value)
 
 
-def _is_name_in_function(path: Path) -> bool:
+def _is_name_in_function(path: PropertyPath) -> bool:
     """Return whether a scalar only names something, such as a parameter or a condition."""
     is_condition = path[-2:] == ("Fn::If", 0)
     return is_condition or any(step in ("Ref", "Fn::GetAtt", "Fn::FindInMap") for step in path)
 
 
-def _supplies_secret(path: Path, supplier_names: set[str]) -> bool:
+def _supplies_secret(path: PropertyPath, supplier_names: set[str]) -> bool:
     """Return whether a scalar is the value of a parameter or mapping entry that a secret refers to."""
     if _is_parameter_value(path):
         return path[1] in supplier_names
@@ -113,5 +113,5 @@ def _supplies_secret(path: Path, supplier_names: set[str]) -> bool:
     return False
 
 
-def _is_parameter_value(path: Path) -> bool:
+def _is_parameter_value(path: PropertyPath) -> bool:
     return path[0] == "Parameters" and path[2:3] in _PARAMETER_VALUES

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import overlaps
 from driftwarden.keep.patch import Patcher, TemplatePatch
 from driftwarden.keep.text.refusal import Refusal
@@ -99,7 +99,9 @@ def _keep_together(patcher: Patcher, progress: Progress, items: Sequence[KeepCan
     return progress.with_kept(undecided, patch)
 
 
-def _list_affected(items: Sequence[KeepCandidate], template_paths: Sequence[Path]) -> list[KeepCandidate]:
+def _list_affected(
+    items: Sequence[KeepCandidate], template_paths: Sequence[PropertyPath]
+) -> list[KeepCandidate]:
     """Return the findings at these paths, and those that must be kept with them."""
     affected = [item for item in items if overlaps(item.template_path, template_paths)]
     dependent = [item for item in affected if not item.is_independent]

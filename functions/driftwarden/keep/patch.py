@@ -17,7 +17,7 @@ from typing import Any
 
 from driftwarden.compare.rules.elements import get_element, iter_differing_elements, unwrap_pair
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.keep.checks.live_values import DeclarationChecker
@@ -136,7 +136,7 @@ class Patcher:
     ) -> ExpressionEditor:
         """Return an editor with the operations that give a resource the planned properties."""
         logical_id = record.logical_id
-        path: Path = ("Resources", logical_id, "Properties")
+        path: PropertyPath = ("Resources", logical_id, "Properties")
         old = record.properties
         new: Any = planned
         if is_sam(draft.source, logical_id):
@@ -180,7 +180,7 @@ def _check_omits_refused(
 
 
 def _check_no_secret(
-    record: ResourceState, planned: Properties, path: Path, result: ResourceScanResult
+    record: ResourceState, planned: Properties, path: PropertyPath, result: ResourceScanResult
 ) -> None:
     """Refuse to write a value that a report would mask."""
     baseline = result.resolved_baseline or ResolvedBaseline(values={})

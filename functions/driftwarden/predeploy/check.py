@@ -23,8 +23,8 @@ from driftwarden.core.model import (
     ABSENT,
     NotComparedCause,
     Outcome,
-    Path,
     Properties,
+    PropertyPath,
     ResourceState,
     StackRef,
     StackState,
@@ -315,7 +315,7 @@ def _mask_new_value(
     return unwrapped
 
 
-def _replaces_secret(result: ResourceScanResult, new: ResourceState, path: Path, value: Any) -> bool:
+def _replaces_secret(result: ResourceScanResult, new: ResourceState, path: PropertyPath, value: Any) -> bool:
     """Return whether the new template has plaintext where the deployed one has a secret."""
     baseline = result.resolved_baseline
     if baseline is None or any("{{resolve:" in text for text in iter_strings(value)):

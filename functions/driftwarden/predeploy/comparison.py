@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from driftwarden.core.model import Path, Properties, ResourceState
+from driftwarden.core.model import Properties, PropertyPath, ResourceState
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.keep.template.declarations import DeclarationComparer
 from driftwarden.keep.template.next_values import list_undetermined
@@ -45,7 +45,7 @@ class TemplateComparer:
 
     def compare_properties(
         self, old: ResourceState, new: Any, live: Properties
-    ) -> tuple[list[Path], dict[Path, str]]:
+    ) -> tuple[list[PropertyPath], dict[PropertyPath, str]]:
         """Return the paths that change, and the reason for each path that is undetermined.
 
         Args:
@@ -85,7 +85,7 @@ class TemplateComparer:
         return self.compare_expressions({"Condition": old}, {"Condition": new}) == UNCHANGED
 
     def compare_expressions(
-        self, old: Any, new: Any, path: Path = (), record: ResourceState | None = None
+        self, old: Any, new: Any, path: PropertyPath = (), record: ResourceState | None = None
     ) -> ValueComparison:
         """Compare two CloudFormation expressions at a path. For properties, `record` is their resource.
 
@@ -106,7 +106,9 @@ class TemplateComparer:
             return CHANGED
         return ValueComparison(undetermined_reason="CloudFormation does not return its exact deployed value")
 
-    def _compare_uncertain(self, record: ResourceState, path: Path, new_value: Any) -> ValueComparison:
+    def _compare_uncertain(
+        self, record: ResourceState, path: PropertyPath, new_value: Any
+    ) -> ValueComparison:
         """Compare a property that is unknown or masked on one side, or may have lost characters."""
         if not self._deployed.is_cdkd:
             old, new = self._get_sections(record.logical_id, "Properties")

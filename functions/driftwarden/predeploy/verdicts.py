@@ -22,7 +22,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.keep.template.changes import Action, ResourceChange
 from driftwarden.keep.values.adoption import AdoptionChecker
@@ -113,7 +113,7 @@ class VerdictRules:
         return self._decide_side_effect(old, difference.path, change)
 
     def _decide_side_effect(
-        self, record: ResourceState, path: Path, change: ResourceChange
+        self, record: ResourceState, path: PropertyPath, change: ResourceChange
     ) -> ExplainedVerdict | None:
         if change.action is Action.UPDATE:
             changed = _format_names(change.paths) or change.cause
@@ -124,7 +124,7 @@ class VerdictRules:
             return None
         return ExplainedVerdict(DeployVerdict.MAY_BE_OVERWRITTEN, reason)
 
-    def _find_other_writer(self, record: ResourceState, path: Path) -> str | None:
+    def _find_other_writer(self, record: ResourceState, path: PropertyPath) -> str | None:
         """Return the logical id of a changed resource that also writes the edited list."""
         shared = []
         for shared_path in get_type_rules(record.resource_type).owned_by:
@@ -148,7 +148,9 @@ class VerdictRules:
         return None
 
 
-def _is_redeclared(old: ResourceState, new: ResourceState, change: ResourceChange, path: Path) -> bool:
+def _is_redeclared(
+    old: ResourceState, new: ResourceState, change: ResourceChange, path: PropertyPath
+) -> bool:
     """Return whether the part of the template that determines the value at `path` changes."""
     # The hashes below would miss the change of a secret or an unknown value.
     if path in change.paths:
@@ -164,6 +166,6 @@ def _is_redeclared(old: ResourceState, new: ResourceState, change: ResourceChang
     return False
 
 
-def _format_names(paths: Iterable[Path]) -> str:
+def _format_names(paths: Iterable[PropertyPath]) -> str:
     names = dict.fromkeys(format_path(path[:1]) for path in paths if path)
     return join_names(list(names), _MAX_NAMES)

@@ -18,7 +18,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import (
     ABSENT,
-    Path,
+    PropertyPath,
     ResourceState,
     SourceKind,
     StackRef,
@@ -281,7 +281,7 @@ def _plan_acceptance(result: ResourceScanResult, stack_scan: StackScanDetails) -
     settings = stack_scan.settings
     baseline = result.resolved_baseline
     findings: list[Finding] = []
-    updates: dict[Path, BaselineUpdate] = {}
+    updates: dict[PropertyPath, BaselineUpdate] = {}
     refused: list[tuple[Finding, str]] = []
     for item, finding in zip(result.differences, result.findings, strict=True):
         if baseline is None or not is_acceptable(finding, settings):

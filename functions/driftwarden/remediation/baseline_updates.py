@@ -21,7 +21,7 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import (
     ABSENT,
-    Path,
+    PropertyPath,
     ResourceState,
     SourceKind,
 )
@@ -45,7 +45,7 @@ class BaselineUpdate:
     `order` is the live list of an element.
     """
 
-    path: Path
+    path: PropertyPath
     value: Any = field(repr=False)
     order: Any = field(default=ABSENT, repr=False, compare=False)
 
@@ -84,7 +84,7 @@ def _locate_update(
     return BaselineUpdate(path=path, value=live)
 
 
-def _find_storable_path(baseline: Mapping[str, Any], path: Path) -> Path:
+def _find_storable_path(baseline: Mapping[str, Any], path: PropertyPath) -> PropertyPath:
     """Return the part of a path that leads through the baseline's objects, in the baseline's spelling."""
     keys = []
     value: Any = baseline

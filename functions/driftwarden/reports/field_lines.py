@@ -28,7 +28,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import count_common_start, format_json, shorten_middle
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.secrets.output.changed_fields import list_changed_fields
 
 NOT_SET: Final = "(not set)"
@@ -116,7 +116,7 @@ def describe_undo(finding: Finding) -> list[FieldLine]:
     return list(_iter_lines(finding.path, fields, _WRITE))
 
 
-def _iter_lines(path: Path, fields: Sequence[ChangedField], style: _Style) -> Iterator[FieldLine]:
+def _iter_lines(path: PropertyPath, fields: Sequence[ChangedField], style: _Style) -> Iterator[FieldLine]:
     for (name, _), group in groupby(fields, lambda field: _identify_line(path, field)):
         own = list(group)
         writer = _ValueWriter(name, style)
@@ -145,9 +145,9 @@ def format_lines(lines: Sequence[str], limit: int, omitted: int = 0) -> list[str
     return shown
 
 
-def _identify_line(path: Path, field: ChangedField) -> tuple[str, object]:
+def _identify_line(path: PropertyPath, field: ChangedField) -> tuple[str, object]:
     """Return a field's name, and what it must share with the next one to share its line."""
-    steps: Path = field.steps
+    steps: PropertyPath = field.steps
     is_edited_object = isinstance(field.expected, Mapping) and isinstance(field.live, Mapping)
     # The index of a text says little, and the value of an added element has its name.
     if steps and _is_element(steps[-1]) and not (is_edited_object or field.kind is FieldKind.MOVED):
@@ -155,7 +155,7 @@ def _identify_line(path: Path, field: ChangedField) -> tuple[str, object]:
     return format_field_path(path, steps), (_is_listed_value(field), field.expected is ABSENT, field.level)
 
 
-def format_field_path(path: Path, steps: Path) -> str:
+def format_field_path(path: PropertyPath, steps: PropertyPath) -> str:
     """Return the path of a finding with the steps to one of its fields, such as `Rules[expire].Status`."""
     name = format_path(path)
     for step in steps:
@@ -277,7 +277,7 @@ class _ValueWriter:
             text += f" and {format_count(more, 'more field')}"
         return text
 
-    def _iter_parts(self, value: Any, path: Path) -> Iterator[tuple[Path, Any]]:
+    def _iter_parts(self, value: Any, path: PropertyPath) -> Iterator[tuple[PropertyPath, Any]]:
         """Yield the fields of an object, and in place of a long one, its own fields."""
         is_split = not path or is_long(value, ABSENT, self.style.length)
         has_objects = isinstance(value, list) and any(isinstance(item, Mapping) for item in value)
@@ -318,7 +318,7 @@ def _sort_unusual_first(values: list[Any]) -> list[Any]:
     return sorted(values, key=lambda value: (value[-2:] not in _WILDCARDS, starts[value.rpartition(":")[0]]))
 
 
-def _rank_field(path: Path) -> tuple[int, int]:
+def _rank_field(path: PropertyPath) -> tuple[int, int]:
     """Rank by the most telling name in a path. The fields of a list's later elements come last."""
     names = [step for step in path if isinstance(step, str)]
     ranks = (rank for rank, pattern in enumerate(_FIELD_RANKS) if any(map(pattern.search, names)))

@@ -17,7 +17,7 @@ from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Outcome, Path
+from driftwarden.core.model import Outcome, PropertyPath
 from driftwarden.reports.display import sort_findings, sort_gaps
 from driftwarden.reports.summary_line import format_coverage, format_stack, format_summary
 from driftwarden.reports.text import SEVERITY_STYLES
@@ -74,7 +74,7 @@ def _is_plain_value(value: object) -> bool:
     return isinstance(value, bool | int | float) and len(str(value)) < MIN_SECRET_LENGTH
 
 
-def _format_property(logical_id: str, path: Path) -> str:
+def _format_property(logical_id: str, path: PropertyPath) -> str:
     """Format `Orders:DelaySeconds`, or `Orders:Tags.…` for a path below a property."""
     text = logical_id
     if path:

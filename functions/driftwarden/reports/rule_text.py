@@ -13,7 +13,7 @@ from typing import Any, Final
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import escape_pattern, format_path
-from driftwarden.core.model import ABSENT, Path, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
 from driftwarden.secrets import MASK
@@ -57,7 +57,7 @@ def format_ignore_rule(
 
 
 def format_author_rule(
-    stack_pattern: str, logical_id: str, path: Path, role: str, level: SeverityLevel, reason: str
+    stack_pattern: str, logical_id: str, path: PropertyPath, role: str, level: SeverityLevel, reason: str
 ) -> list[str]:
     """Return the TOML lines of a rule that hides a role's values at a redacted path, up to `level`."""
     if level is SeverityLevel.CRITICAL:

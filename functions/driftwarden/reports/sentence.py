@@ -24,7 +24,7 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.keyed_lists import get_element_name
-from driftwarden.core.model import ABSENT, Path, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.severity import Severity
 from driftwarden.core.summary import Summary
@@ -71,7 +71,7 @@ _PORT_COUNT: Final = 65_536
 class _Change(NamedTuple):
     """The field that a sentence is about. Its path continues with the `steps` of a `ChangedField`."""
 
-    path: Path
+    path: PropertyPath
     expected: Any
     live: Any
     kind: FieldKind = FieldKind.CHANGED
@@ -132,7 +132,7 @@ def _describe_without_change(finding: Finding) -> Summary:
     return Summary(_describe_open_port(finding))
 
 
-def _name_child(path: Path) -> str:
+def _name_child(path: PropertyPath) -> str:
     """Return `0.0.0.0/0 in Routes`. The parent, such as a route table, need not be open itself."""
     collection = _format_path(path[:1])
     if path[1:] and _is_plain(path[1], _NAME):
@@ -179,7 +179,7 @@ def _needs_consequence(severity: Severity) -> bool:
     return level.is_at_least(SeverityLevel.HIGH)
 
 
-def summarize_path(resource_type: str, path: Path, severity: Severity) -> Summary:
+def summarize_path(resource_type: str, path: PropertyPath, severity: Severity) -> Summary:
     """Return the sentence for a finding whose values are not known, such as `Timeout drifted`."""
     if not path:
         return Summary(_describe_deletion(resource_type))
@@ -378,11 +378,11 @@ def _describe_ports(rule: Mapping[str, Any]) -> str:
     return f"{_PROTOCOLS[protocol]}ports {first}-{last} are"
 
 
-def _is_tag(path: Path) -> bool:
+def _is_tag(path: PropertyPath) -> bool:
     return len(path) > 1 and str(path[-2]).endswith("Tags") and isinstance(path[-1], str)
 
 
-def _format_path(path: Path) -> str:
+def _format_path(path: PropertyPath) -> str:
     """Format `tag team`, the end of a path, or `an entry of Layers`."""
     if _is_tag(path):
         if _is_plain(path[-1], _NAME):
@@ -399,7 +399,7 @@ def _format_path(path: Path) -> str:
     return f"an entry of {name}"
 
 
-def _list_plain_steps(path: Path) -> list[str]:
+def _list_plain_steps(path: PropertyPath) -> list[str]:
     """Return the keys that a subject may quote. A list has its element's name, as in `Rules[expire]`."""
     steps: list[str] = []
     for step in path:

@@ -23,7 +23,7 @@ from driftwarden.core.findings import DriftPolicy, Finding, Gap, ResourceResult,
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.json_model import LenientModel
-from driftwarden.core.model import Path, Severity, StateOrigin
+from driftwarden.core.model import PropertyPath, Severity, StateOrigin
 
 JSON_KEY: Final = "json_key"
 """In a field's metadata: its stored key, if that is not its name in camelCase."""
@@ -95,7 +95,7 @@ def dump_dataclass(instance: Any) -> dict[str, Any]:
     return content
 
 
-def _dump_path(path: Path | str) -> str:
+def _dump_path(path: PropertyPath | str) -> str:
     if isinstance(path, str):
         return path
     return format_path(path)

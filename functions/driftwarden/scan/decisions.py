@@ -19,7 +19,7 @@ from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, GapCause, Kind, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.scan.evaluate.evaluation import describe_ownership
 from driftwarden.scan.explanation import Explanation, build_explanation
@@ -130,8 +130,8 @@ def _explain_difference(difference: Difference) -> PathDecision:
 
 
 def _iter_unchecked(
-    path: Path, live: Any, decisions: Sequence[PathDecision], skipped: Collection[Path]
-) -> Iterator[Path]:
+    path: PropertyPath, live: Any, decisions: Sequence[PathDecision], skipped: Collection[PropertyPath]
+) -> Iterator[PropertyPath]:
     """Yield the outermost paths of a live value that have no decision and are not in `skipped`."""
     decisions_within = [item for item in decisions if is_within(item.path, [path])]
     is_decided_as_whole = any(item.covers_nested and item.path == path for item in decisions_within)
@@ -156,12 +156,12 @@ def _merge(decisions: Sequence[PathDecision]) -> list[PathDecision]:
     2. Of several decisions at one path, keep the first, but prefer any other verdict to EQUAL.
     3. Below a path that has a decision, drop those that are EQUAL or repeat its rule.
     """
-    doubtful: set[Path] = set()
+    doubtful: set[PropertyPath] = set()
     for item in decisions:
         if not item.verdict.is_accepted:
             doubtful.update([*_list_ancestors(item.path), item.path])
 
-    merged: dict[Path, PathDecision] = {}
+    merged: dict[PropertyPath, PathDecision] = {}
     for item in sorted(decisions, key=lambda item: item.verdict is Verdict.EQUAL):
         if not (item.verdict.is_accepted and item.path in doubtful):
             merged.setdefault(item.path, item)
@@ -173,5 +173,5 @@ def _merge(decisions: Sequence[PathDecision]) -> list[PathDecision]:
     return [item for item in merged.values() if not is_implied(item)]
 
 
-def _list_ancestors(path: Path) -> list[Path]:
+def _list_ancestors(path: PropertyPath) -> list[PropertyPath]:
     return [path[:length] for length in range(len(path))]

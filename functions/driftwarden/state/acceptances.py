@@ -18,7 +18,7 @@ from driftwarden.compare.rules.elements import get_property, has_elements
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.json_model import Timestamp
-from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, StackState
+from driftwarden.core.model import ABSENT, Acceptance, PropertyPath, ResourceState, StackState
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.secrets.output.declaration_hashes import hash_declaration, hash_lasting_child, hash_value
 from driftwarden.state.bucket import FetchedObject, StateBucket, get_etag
@@ -97,7 +97,7 @@ class AcceptanceDocument(VersionedModel, ExtensibleModel):
     resources: ResourceEntries
 
 
-def hash_scope(record: ResourceState, path: Path) -> str:
+def hash_scope(record: ResourceState, path: PropertyPath) -> str:
     """Hash the resource's identity and its declaration at a path. Stored entries have this hash."""
     resource_id = hash_lasting_child(record, path) or record.physical_id
     identity = [
@@ -189,7 +189,7 @@ def merge_entries(
     return merged
 
 
-def _is_at_or_below(path: Path, others: Container[Path]) -> bool:
+def _is_at_or_below(path: PropertyPath, others: Container[PropertyPath]) -> bool:
     return any(path[:length] in others for length in range(1, len(path) + 1))
 
 

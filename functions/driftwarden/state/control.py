@@ -12,7 +12,7 @@ from typing import Final, TypeVar
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, StateBucketError, StateError
 from driftwarden.core.formatting.names import format_s3_uri
-from driftwarden.core.model import Path, SourceKind, StackRef, StackState
+from driftwarden.core.model import PropertyPath, SourceKind, StackRef, StackState
 from driftwarden.core.rules.authors import append_authors, attach_authors
 from driftwarden.core.rules.rule_file import RuleAuthor, RuleFile, parse_rule_file
 from driftwarden.core.text_files import convert_to_utf8, decode_text
@@ -188,7 +188,7 @@ class ControlStore:
         key = self._keys.build_acceptances_key(ref)
         update_acceptances(self.bucket, key, stack_arn, partial(merge_entries, added=added))
 
-    def remove_acceptance(self, ref: StackRef, stack_arn: str, logical_id: str, path: Path) -> None:
+    def remove_acceptance(self, ref: StackRef, stack_arn: str, logical_id: str, path: PropertyPath) -> None:
         """Delete a resource's acceptance at a path. Raises like `update_acceptances`."""
 
         def remove(current: ResourceEntries) -> ResourceEntries:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_differing_paths
 from driftwarden.secrets import Redactor
 from driftwarden.secrets.output.state_policy import check_state_write
@@ -31,7 +31,11 @@ def find_secret_leaks(
 
 
 def _check_change(
-    path: Path, old_value: Any, new_value: Any, records: Mapping[str, ResourceState], redactor: Redactor
+    path: PropertyPath,
+    old_value: Any,
+    new_value: Any,
+    records: Mapping[str, ResourceState],
+    redactor: Redactor,
 ) -> str:
     match path:
         case ("resources", logical_id, field, *property_path) if field in _PROPERTY_FIELDS and property_path:

@@ -7,13 +7,13 @@ from collections.abc import Iterator, Mapping
 from copy import copy
 from functools import reduce
 from operator import getitem
-from pathlib import Path as FilePath
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from tests.support.cases.comparison import ComparisonCase
 from tests.support.cases.loading import for_each_case
 from tests.support.paths import ROOT
@@ -38,7 +38,9 @@ def scan_quietly(case: Mapping[str, Any], live: Any) -> dict[str, WatchedResourc
     return {} if any(resource.scan() for resource in resources.values()) else resources
 
 
-def iter_edits(prop: PropertyContext, declared: Any, live: Any, path: Path) -> Iterator[tuple[str, Path]]:
+def iter_edits(
+    prop: PropertyContext, declared: Any, live: Any, path: PropertyPath
+) -> Iterator[tuple[str, PropertyPath]]:
     """Yield the undeclared scalars to change, and the optional declared ones to set after the deployment."""
     if isinstance(live, list) and isinstance(declared, list) and len(live) == len(declared) == 1:
         if isinstance(live[0], dict):
@@ -64,7 +66,7 @@ def iter_edits(prop: PropertyContext, declared: Any, live: Any, path: Path) -> I
             yield "set", (*path, name)
 
 
-def count_found(file: FilePath) -> dict[str, Counter[str]]:
+def count_found(file: Path) -> dict[str, Counter[str]]:
     """Make each edit once per type, after a quiet first scan. Count those found, by source and kind."""
     found: dict[str, Counter[str]] = {source: Counter() for source in SOURCES}
     seen = set()

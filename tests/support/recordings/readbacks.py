@@ -7,15 +7,15 @@ from collections.abc import Iterator, Mapping
 from copy import deepcopy
 from functools import reduce
 from operator import getitem
-from pathlib import Path as FilePath
+from pathlib import Path
 from typing import Any
 
-from driftwarden.core.model import ABSENT, Path, ResourceState, SourceKind, StackRef
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState, SourceKind, StackRef
 from driftwarden.resources.skipped import should_read
 from tests.support.scan.captures import WatchedResource
 
 
-def load_cases(*files: FilePath) -> Iterator[dict[str, Any]]:
+def load_cases(*files: Path) -> Iterator[dict[str, Any]]:
     for file in files:
         for case in map(json.loads, file.read_text().splitlines()):
             if case.get("aws") and should_read(case["resourceType"]):
@@ -44,7 +44,7 @@ def watch(source: str, case: Mapping[str, Any], live: Any) -> WatchedResource:
     )
 
 
-def put(root: Any, path: Path, value: Any) -> Any:
+def put(root: Any, path: PropertyPath, value: Any) -> Any:
     root = deepcopy(root)
     parent = reduce(getitem, path[:-1], root)
     if value is ABSENT:

@@ -26,7 +26,7 @@ from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,
     LiveResource,
-    Path,
+    PropertyPath,
     ResourceState,
     SourceKind,
     StackRef,
@@ -92,7 +92,7 @@ class Field(NamedTuple):
     """A scalar or a list in a response. `path` starts with the operation, and has 0 for a list index."""
 
     name: str
-    path: Path
+    path: PropertyPath
     shape: Shape
 
 
@@ -161,7 +161,7 @@ def _list_choices(shape: Shape) -> list[str]:
     return list(getattr(shape, "enum", ()))
 
 
-def _iter_fields(shape: Shape, value: Any, name: str, path: Path) -> Iterator[Field]:
+def _iter_fields(shape: Shape, value: Any, name: str, path: PropertyPath) -> Iterator[Field]:
     if isinstance(shape, ListShape):
         yield Field(name + APPEND, path, shape)
         yield from _iter_fields(shape.member, value[0], name, (*path, 0))
@@ -199,11 +199,11 @@ def _list_changes(value: Any, shape: Shape) -> list[Any]:
     return [_change(value, shape)]
 
 
-def _get(root: Any, path: Path) -> Any:
+def _get(root: Any, path: PropertyPath) -> Any:
     return get_path(root, ".".join(map(str, path)))
 
 
-def _put(root: Any, path: Path, value: Any) -> Any:
+def _put(root: Any, path: PropertyPath, value: Any) -> Any:
     """Return a copy with another value at a path. ABSENT removes it."""
     if not path:
         return value
@@ -221,7 +221,7 @@ def _drop_absent(value: Any) -> Any:
     return value
 
 
-def _isolate(root: Any, path: Path, depth: int) -> Any:
+def _isolate(root: Any, path: PropertyPath, depth: int) -> Any:
     """Remove the objects next to a path, below `depth`. A reader may use only one of several alternatives."""
     if not path:
         return root

@@ -7,7 +7,7 @@ from typing import Any
 from unittest.mock import patch
 
 from driftwarden.core.findings import UndeclaredMode
-from driftwarden.core.model import Path, Properties, ResourceState
+from driftwarden.core.model import Properties, PropertyPath, ResourceState
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.remediation.model.items import PlannedRemoval
 from driftwarden.remediation.model.plan import PlannedResource, RefusedResource
@@ -25,7 +25,7 @@ def plan_subject(
     observed: Properties | None = None,
     template: Properties | None = None,
     siblings: Sequence[ResourceState] = (),
-    leaves: tuple[Path, ...] = (),
+    leaves: tuple[PropertyPath, ...] = (),
     undeclared: UndeclaredMode = "report",
     ignored: Sequence[str] = (),
     **fields: Any,

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.cli.commands.compare.run import compare_lines
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from tests.support.cases.comparison import ComparisonCase
 from tests.support.cases.loading import for_each_case
 from tests.support.recordings.readbacks import change, put
@@ -23,7 +23,9 @@ def get_properties(result: dict[str, Any], group: str) -> set[str]:
     return {re.split(r"[.\[]", item["path"])[0] for item in result.get(group, ())}
 
 
-def iter_unchanged_scalars(declared: Any, live: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+def iter_unchanged_scalars(
+    declared: Any, live: Any, path: PropertyPath = ()
+) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield the values that AWS returns exactly as declared. AWS resolves `LATEST` to other values."""
     if isinstance(declared, dict) and isinstance(live, dict):
         for key in declared.keys() & live.keys():

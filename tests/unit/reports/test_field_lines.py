@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.reports.field_lines import describe_fields, describe_undo, format_lines
 from driftwarden.secrets import Redactor, ResolvedBaseline
 from driftwarden.secrets.output.findings import build_finding, redact_again
@@ -20,12 +20,12 @@ from tests.support.scanners import make_record
 TOPIC = "arn:aws:sns:us-east-1:111122223333:Shop-OrdersTopic1A2B3C4D-x7Kq9mP2vL5n"
 
 
-def redact(expected: Any, live: Any, path: Path = ("Value",)) -> Finding:
+def redact(expected: Any, live: Any, path: PropertyPath = ("Value",)) -> Finding:
     difference = Difference(path=path, expected=expected, live=live)
     return build_finding(difference, ResolvedBaseline(values={}), make_record(QUEUE))
 
 
-def describe(expected: Any, live: Any, path: Path = ("Value",)) -> list[str]:
+def describe(expected: Any, live: Any, path: PropertyPath = ("Value",)) -> list[str]:
     return list(map(str, describe_fields(redact(expected, live, path), TOPIC)))
 
 

@@ -10,7 +10,7 @@ import pytest
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.coverage import find_gaps, is_editable
 from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.schema import get_schema, list_known_types
@@ -22,7 +22,9 @@ FUTURE_FIELD = "NextYearsSetting"
 VALUE = "a value that is no default"
 
 
-def iter_objects(prop: PropertyContext, path: Path, seen: set[int]) -> Iterator[tuple[PropertyContext, Path]]:
+def iter_objects(
+    prop: PropertyContext, path: PropertyPath, seen: set[int]
+) -> Iterator[tuple[PropertyContext, PropertyPath]]:
     """Yield each object of a schema once, with the path of an example."""
     if (
         prop.aws_adds_no_keys
@@ -41,13 +43,15 @@ def iter_objects(prop: PropertyContext, path: Path, seen: set[int]) -> Iterator[
         yield from iter_objects(prop.element, (*path, 0), seen)
 
 
-def nest(path: Path, value: Any) -> Any:
+def nest(path: PropertyPath, value: Any) -> Any:
     for step in reversed(path):
         value = [value] if isinstance(step, int) else {step: value}
     return value
 
 
-def omit(type_name: str, reader: str, path: Path, names: list[str]) -> tuple[list[Path], list[Path]]:
+def omit(
+    type_name: str, reader: str, path: PropertyPath, names: list[str]
+) -> tuple[list[PropertyPath], list[PropertyPath]]:
     """Declare fields of an object that the response lacks. Return the differing paths and the gaps."""
     declared = nest(path, {"Other": 1, **{name: f"{VALUE} of {name}" for name in names}})
     live = nest(path, {"Other": 1})

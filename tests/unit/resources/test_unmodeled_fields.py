@@ -12,7 +12,7 @@ from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, LiveResource, Path, ResourceState
+from driftwarden.core.model import ABSENT, LiveResource, PropertyPath, ResourceState
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.access import ReadAccess
@@ -83,7 +83,7 @@ def test_removed_field_is_not_unmodeled(spec: ResourceType, monkeypatch: pytest.
     changes = [Difference(path=(name,), expected=value, live=ABSENT) for name, value in expected.items()]
 
     context.record = replace(record, cdkd_capture=expected)
-    hidden: set[Path] = set()
+    hidden: set[PropertyPath] = set()
 
     for _ in remove_each_field([*context.responses.values()], set()):
         try:

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.exit_codes import is_fully_compared
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import Path, ResourceState, UnknownValue
+from driftwarden.core.model import PropertyPath, ResourceState, UnknownValue
 from driftwarden.core.property_paths import map_leaves, replace_value
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.reports.display import list_warnings, summarize_gaps
@@ -17,7 +17,9 @@ from driftwarden.reports.text import format_report
 from tests.support.scanners import make_record, scan_offline
 
 
-def declare(kind: str, path: Path, *, is_secret: bool = False, name: str = "It") -> tuple[ResourceState, Any]:
+def declare(
+    kind: str, path: PropertyPath, *, is_secret: bool = False, name: str = "It"
+) -> tuple[ResourceState, Any]:
     """Return a resource whose only declared value is unknown or secret, and its live properties."""
     declared = replace_value({}, path, "***" if is_secret else format_unknown("Other.Value"))
     record = make_record(

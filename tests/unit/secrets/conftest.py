@@ -13,7 +13,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import (
     ABSENT,
-    Path,
+    PropertyPath,
     ResourceState,
     StackState,
 )
@@ -44,7 +44,7 @@ def mask_change(resolve_with: Callable[..., ResolvedBaseline]) -> Callable[..., 
 
     def show(
         record: ResourceState,
-        path: Path,
+        path: PropertyPath,
         aws: Any = ABSENT,
         state: Any = None,
         **resolutions: str | Resolution,

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, PropertyPath
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import Resolution, UnresolvedReference
 from tests.support.scanners import make_record
@@ -75,7 +75,9 @@ def perturb(value: Any, rng: random.Random) -> Any:
     return value if isinstance(value, str) or rng.random() < 0.7 else "edited"
 
 
-def generate_changes(recorded: Any, live: Any, rng: random.Random, path: Path = ()) -> Iterator[Difference]:
+def generate_changes(
+    recorded: Any, live: Any, rng: random.Random, path: PropertyPath = ()
+) -> Iterator[Difference]:
     """Yield changes at random granularity: whole objects, leaves, indexed or sorted lists."""
     if recorded is UNKNOWN or recorded == live:
         return

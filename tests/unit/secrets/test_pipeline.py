@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.core.model import ABSENT, NotComparedCause, Path
+from driftwarden.core.model import ABSENT, NotComparedCause, PropertyPath
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import UnresolvedReference
 from tests.support.scanners import make_record
@@ -19,7 +19,7 @@ USER = "{{resolve:secretsmanager:user}}"
 CURRENT, OTHER = "canary-current-1", "zanary-other-2"
 REFUSED = UnresolvedReference(cause=NotComparedCause.REFUSED, reason="refused")
 
-Report = Callable[..., list[tuple[Path, Any, Any]]]
+Report = Callable[..., list[tuple[PropertyPath, Any, Any]]]
 CONTEXT = ComparisonContext(region="eu-west-1", account_id="111122223333", stack="Shop", siblings={})
 
 
@@ -27,7 +27,7 @@ CONTEXT = ComparisonContext(region="eu-west-1", account_id="111122223333", stack
 def report_changes(resolve_with: Callable[..., ResolvedBaseline]) -> Report:
     """Return the masked (path, state, aws) changes between recorded and live properties."""
 
-    def changes(recorded: Any, live: Any, **extra: Any) -> list[tuple[Path, Any, Any]]:
+    def changes(recorded: Any, live: Any, **extra: Any) -> list[tuple[PropertyPath, Any, Any]]:
         resolutions = {name: extra.pop(name) for name in ("pw", "user") if name in extra}
         record = make_record("Test::Thing", recorded, recorded, **extra)
         baseline = resolve_with(record, **resolutions)
@@ -60,7 +60,9 @@ def test_missing_write_only_secret_is_not_drift(report_changes: Report) -> None:
         ({"Environment": {"Variables": {"A": None, "B": "b"}}}, ("Environment", "Variables", "A")),
     ],
 )
-def test_a_removed_secret_is_drift(report_changes: Report, live: Any, path: Path, resolution: Any) -> None:
+def test_a_removed_secret_is_drift(
+    report_changes: Report, live: Any, path: PropertyPath, resolution: Any
+) -> None:
     recorded = {"Environment": {"Variables": {"A": PW, "B": "b"}}}
     ((result, state, aws),) = report_changes(recorded, live, pw=resolution)
     assert (result, state) == (path, PW)

@@ -35,7 +35,7 @@ from driftwarden.core.formatting.names import find_similar, format_count
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Path, ResourceState, SeverityLevel, StackId, StackState
+from driftwarden.core.model import PropertyPath, ResourceState, SeverityLevel, StackId, StackState
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.reports.description import FindingDetails
@@ -70,7 +70,7 @@ class SelectedFinding:
     finding: Finding | None
     details: FindingDetails
     resource: ResourceState = field(repr=False)
-    path: Path
+    path: PropertyPath
     level: SeverityLevel
     suppression: Suppression | None
     state: StackState | None = field(default=None, repr=False)

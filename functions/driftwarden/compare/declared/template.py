@@ -12,7 +12,7 @@ from typing import Any
 
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.properties import WILDCARD
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.pairing import LIKELY_CANDIDATES, ListIndex
 from driftwarden.core.property_paths import get_value, map_leaves
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
@@ -29,7 +29,9 @@ class TemplateView:
 
     declared: Any
     depth: int = 0
-    _indexes: dict[Path, ListIndex] = field(default_factory=dict, init=False, compare=False, repr=False)
+    _indexes: dict[PropertyPath, ListIndex] = field(
+        default_factory=dict, init=False, compare=False, repr=False
+    )
 
     def get_value(self, prop: PropertyContext) -> Any:
         """Return the declared value of a property, or ABSENT. Does not descend into lists."""

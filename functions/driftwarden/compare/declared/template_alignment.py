@@ -7,7 +7,7 @@ from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.rules import get_root_context
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.resources.registry import get_declaration
 
 
@@ -48,7 +48,7 @@ def align_template(record: ResourceState, template: Properties, capture: Propert
     return aligned
 
 
-def locate_in_both(path: Path, template: Any, capture: Any) -> Path:
+def locate_in_both(path: PropertyPath, template: Any, capture: Any) -> PropertyPath:
     """Return the longest prefix of `path` at which the template's value can replace the captured one.
 
     It ends where either side is not an object, or where a nested key is missing from both or differs in case.

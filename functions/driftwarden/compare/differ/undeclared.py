@@ -22,7 +22,7 @@ from driftwarden.compare.rules import PropertyContext, name_rules
 from driftwarden.compare.rules.blocks import is_deeply_empty
 from driftwarden.compare.rules.explain import Verdict, record_decision, trace_elements
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.pairing import ListIndex
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
@@ -91,7 +91,9 @@ class UndeclaredFinder:
                 default = {}
             yield from self.find_inside(prop, default, actual)
 
-    def iter_unexplained(self, owner: PropertyContext, parent: Mapping[str, Any], key: str) -> Iterator[Path]:
+    def iter_unexplained(
+        self, owner: PropertyContext, parent: Mapping[str, Any], key: str
+    ) -> Iterator[PropertyPath]:
         """Yield the parts of an undeclared field that are neither a known default nor known to be generated.
 
         Args:

@@ -16,14 +16,14 @@ from driftwarden.compare.differ.undeclared import find_undeclared
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_property
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.resources.spec.siblings import list_or_empty
 
 
 def find_captured_attachments(
     record: ResourceState, capture: Properties, context: ComparisonContext
-) -> Iterator[tuple[Path, Any]]:
+) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield the path of each undeclared property that holds such attachments, and its value without them.
 
     Args:
@@ -38,7 +38,7 @@ def find_captured_attachments(
 
 def _find_captured_elements(
     differ: ResourceDiffer, record: ResourceState, capture: Properties
-) -> Iterator[tuple[Path, Any]]:
+) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield each undeclared list with only the elements that a sibling declares or that AWS creates."""
     for path in sorted(differ.root.rules.detachable):
         captured = list_or_empty(get_value(capture, path))
@@ -58,7 +58,9 @@ def _find_captured_elements(
             yield path, kept
 
 
-def _find_captured_policies(differ: ResourceDiffer, capture: Properties) -> Iterator[tuple[Path, Any]]:
+def _find_captured_policies(
+    differ: ResourceDiffer, capture: Properties
+) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield ABSENT for each optional resource policy that the stack does not declare."""
     policy_paths = set()
     for name, value in capture.items():

@@ -19,13 +19,13 @@ from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import Answer, combine_any
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, NO_OTHER_STACKS, Path, Properties, ResourceState, StackRef
+from driftwarden.core.model import ABSENT, NO_OTHER_STACKS, Properties, PropertyPath, ResourceState, StackRef
 from driftwarden.core.pairing import ListIndex
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.spec.siblings import MatchByField, MatchOne, SiblingLookup, list_or_empty
 
 
-def list_shared_properties(differ: ResourceDiffer, paths: Iterable[Path]) -> list[SharedProperty]:
+def list_shared_properties(differ: ResourceDiffer, paths: Iterable[PropertyPath]) -> list[SharedProperty]:
     """Return the properties at, above or below `paths` that another stack could add to."""
     paths = list(paths)
     candidates = (

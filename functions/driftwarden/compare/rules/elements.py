@@ -12,12 +12,12 @@ from typing import Any
 from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.keyed_lists import get_element_name, make_unique
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.property_paths import get_value, iter_differing_paths, replace_value
 from driftwarden.resources.spec.comparison import ComparisonKind
 
 
-def get_property(resource_type: str, path: Path) -> PropertyContext:
+def get_property(resource_type: str, path: PropertyPath) -> PropertyContext:
     """Return the comparison rules at a path of map keys."""
     return get_root_context(resource_type).get_descendant(path)
 
@@ -88,7 +88,7 @@ def index_elements(prop: PropertyContext, value: Any) -> dict[str, Any] | None:
     return elements
 
 
-def get_element(resource_type: str, root: Any, path: Path) -> Any:
+def get_element(resource_type: str, root: Any, path: PropertyPath) -> Any:
     """Return the value at a path of map keys that may end with an element's key, or ABSENT.
 
     Args:
@@ -103,7 +103,9 @@ def get_element(resource_type: str, root: Any, path: Path) -> Any:
     return get_value(root, path)
 
 
-def replace_element(resource_type: str, root: Any, path: Path, value: Any, order: Any = ABSENT) -> Any:
+def replace_element(
+    resource_type: str, root: Any, path: PropertyPath, value: Any, order: Any = ABSENT
+) -> Any:
     """Return a copy of `root` with one value or list element replaced.
 
     Args:
@@ -148,7 +150,9 @@ def _insert_element(elements: dict[str, Any], key: str, value: Any, order: list[
     return dict(items)
 
 
-def iter_differing_elements(resource_type: str, before: Any, after: Any, path: Path = ()) -> Iterator[Path]:
+def iter_differing_elements(
+    resource_type: str, before: Any, after: Any, path: PropertyPath = ()
+) -> Iterator[PropertyPath]:
     """Yield the paths of the values and list elements that are unequal, without any equivalence rule.
 
     Args:

@@ -19,7 +19,7 @@ from typing import Any, Final, ParamSpec, TypeAlias
 
 from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import UNKNOWN, Path, SecretText
+from driftwarden.core.model import UNKNOWN, PropertyPath, SecretText
 from driftwarden.core.pairing import ListIndex, pair_equal
 from driftwarden.core.property_paths import iter_nodes
 from driftwarden.resources.spec.siblings import list_or_empty
@@ -55,7 +55,7 @@ class PathDecision:
         covers_nested: False if the values nested in this one need decisions of their own.
     """
 
-    path: Path
+    path: PropertyPath
     verdict: Verdict
     rule: str
     origin: str = ""
@@ -78,7 +78,11 @@ def record_decisions(decisions: list[PathDecision] | None) -> Iterator[None]:
 
 
 def record_decision(
-    path: Path, values: object, verdict: Verdict = Verdict.EQUAL, rule: str = _EQUAL_RULE, origin: str = ""
+    path: PropertyPath,
+    values: object,
+    verdict: Verdict = Verdict.EQUAL,
+    rule: str = _EQUAL_RULE,
+    origin: str = "",
 ) -> None:
     """Record a decision about `values`. If they contain UNKNOWN, its verdict is "not checked"."""
     decisions = _decisions.get()
@@ -86,7 +90,7 @@ def record_decision(
         decisions.append(_mark_unchecked_if_unknown(PathDecision(path, verdict, rule, origin), values))
 
 
-def record_equal_elements(path: Path, expected: list[Any], live: list[Any]) -> None:
+def record_equal_elements(path: PropertyPath, expected: list[Any], live: list[Any]) -> None:
     """Record the live elements that equal expected ones. A comparison pairs these without calling a rule."""
     if _decisions.get() is None:
         return
@@ -95,7 +99,7 @@ def record_equal_elements(path: Path, expected: list[Any], live: list[Any]) -> N
         record_decision((*path, index), live[index])
 
 
-def record_removed(path: Path, live: object, remaining: object, rule: str) -> None:
+def record_removed(path: PropertyPath, live: object, remaining: object, rule: str) -> None:
     """Record that a rule explains the parts of a live value that `remaining` lacks."""
     decisions = _decisions.get()
     if decisions is None or live == remaining:
@@ -197,7 +201,7 @@ def _find_property(args: Sequence[Any]) -> PropertyContext:
     return prop
 
 
-def trace_elements(check: ElementCheck, path: Path, live: list[Any]) -> ElementCheck:
+def trace_elements(check: ElementCheck, path: PropertyPath, live: list[Any]) -> ElementCheck:
     """Return a check of list elements that adds the live element's position to the paths of its decisions.
 
     For example, a decision about `Rules.Id` in the first live rule is recorded at `Rules.0.Id`.

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Generic, TypeVar
 
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.resources.registry import find_parent_type
 
 T = TypeVar("T")
@@ -21,15 +21,15 @@ class PathIndex(Generic[T]):
         items: The logical id, the path and the item, for each item.
     """
 
-    def __init__(self, items: Iterable[tuple[str, Path, T]]) -> None:
-        self._at: dict[Path, list[T]] = defaultdict(list)
-        self._inside: dict[Path, list[T]] = defaultdict(list)
+    def __init__(self, items: Iterable[tuple[str, PropertyPath, T]]) -> None:
+        self._at: dict[PropertyPath, list[T]] = defaultdict(list)
+        self._inside: dict[PropertyPath, list[T]] = defaultdict(list)
         for logical_id, path, item in items:
             self._at[logical_id, *path].append(item)
             for length in range(1, len(path)):
                 self._inside[logical_id, *path[:length]].append(item)
 
-    def find(self, logical_id: str, resource_type: str, path: Path) -> Iterator[T]:
+    def find(self, logical_id: str, resource_type: str, path: PropertyPath) -> Iterator[T]:
         """Yield the items that overlap a path, or a child collection with the same content."""
         for candidate in (path, *_iter_aliases(resource_type, path)):
             for length in range(len(candidate) + 1):
@@ -37,7 +37,7 @@ class PathIndex(Generic[T]):
             yield from self._inside.get((logical_id, *candidate), ())
 
 
-def _iter_aliases(resource_type: str, path: Path) -> Iterator[Path]:
+def _iter_aliases(resource_type: str, path: PropertyPath) -> Iterator[PropertyPath]:
     """Yield the property or child collection that has the same content as the one that `path` is in."""
     parent = find_parent_type(resource_type)
     if not parent or not path:

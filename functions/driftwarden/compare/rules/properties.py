@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from driftwarden.compare.rules import name_rules
 from driftwarden.compare.rules.type_rules import TypeRules, get_type_rules
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within
 from driftwarden.resources.schema import SchemaPath, Shape
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -46,7 +46,7 @@ class PropertyContext:
     """
 
     rules: TypeRules
-    path: Path = ()
+    path: PropertyPath = ()
     schema_path: SchemaPath = ()
     shape: Shape = field(default_factory=Shape)
     is_free_form: bool = False
@@ -65,7 +65,7 @@ class PropertyContext:
                 self._children[name] = child
         return child
 
-    def get_descendant(self, path: Path) -> PropertyContext:
+    def get_descendant(self, path: PropertyPath) -> PropertyContext:
         """Return the context at a path of map keys below this one."""
         return reduce(PropertyContext.get_child, map(str, path), self)
 
@@ -334,7 +334,7 @@ def get_record_context(record: ResourceState) -> PropertyContext:
     return get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
 
 
-def to_wildcard_path(path: Path) -> SchemaPath:
+def to_wildcard_path(path: PropertyPath) -> SchemaPath:
     """Replace the list indexes of a path: `Rules.0.Id` becomes `Rules.*.Id`."""
     schema_path = []
     for step in path:

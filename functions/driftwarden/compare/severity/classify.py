@@ -26,7 +26,7 @@ from driftwarden.compare.severity.rules import get_rules_for_path, get_severity_
 from driftwarden.compare.severity.values import LABELS, is_unset
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState, Severity, SeverityLevel
 from driftwarden.core.property_paths import get_value, iter_leaves
 
 _ACCESS_PATH: Final = re.compile(r"Statement|Principal|Policy(Document|Arns)|Policies|Ingress|CidrIp|^Code\b")
@@ -76,7 +76,7 @@ class StackClassifier:
         """Return the trusted accounts without which the result of `classify` would be critical."""
         return list_lowering_accounts(difference, severity, self._trusted, self._list_members)
 
-    def rate_gap(self, record: ResourceState, path: Path) -> SeverityLevel:
+    def rate_gap(self, record: ResourceState, path: PropertyPath) -> SeverityLevel:
         """Return the highest level that an edit at an uncompared path could have, judging by its names."""
         levels = []
         if _ACCESS_PATH.search(".".join(map(str, path))):

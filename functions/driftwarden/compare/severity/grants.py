@@ -29,7 +29,7 @@ from driftwarden.compare.severity.resource_policies import (
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Path, Properties, Severity, SeverityLevel
+from driftwarden.core.model import Properties, PropertyPath, Severity, SeverityLevel
 
 _TRUST_POLICY: Final = "AssumeRolePolicyDocument"
 OPEN_WITHOUT_POLICY: Final = frozenset(
@@ -51,7 +51,9 @@ REMOVED_DENY: Final = build_severity(
 )
 
 
-def classify_policies(resource_type: str, path: Path, before: Any, after: Any) -> list[Severity] | None:
+def classify_policies(
+    resource_type: str, path: PropertyPath, before: Any, after: Any
+) -> list[Severity] | None:
     """Classify the differences between the policy statements in two values.
 
     Returns:

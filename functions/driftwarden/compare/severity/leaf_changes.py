@@ -14,7 +14,7 @@ from typing import Any, Final
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.pairing import diff_lists
 
 _MAX_DEPTH: Final = 40
@@ -34,11 +34,11 @@ class LeafChange:
         addition_path: The new field or list element that contains the leaf, if it is part of a pure addition.
     """
 
-    path: Path
+    path: PropertyPath
     before: Any
     after: Any
     is_cleared: bool = False
-    addition_path: Path | None = None
+    addition_path: PropertyPath | None = None
 
 
 def split_change(change: Difference) -> list[LeafChange]:
@@ -75,7 +75,7 @@ def split_document(leaf: LeafChange) -> list[LeafChange]:
     return split_change(Difference(path=leaf.path, expected=before, live=after))
 
 
-def _pair_elements(before: Any, after: Any, path: Path) -> Iterator[Difference]:
+def _pair_elements(before: Any, after: Any, path: PropertyPath) -> Iterator[Difference]:
     """Yield each edited element as a list of its own, if several elements of its list differ."""
     if isinstance(before, Mapping) and isinstance(after, Mapping) and len(path) < _MAX_DEPTH:
         for key, item in after.items():
@@ -103,7 +103,7 @@ def _get_identity(element: Any) -> frozenset[str]:
     return frozenset(f"{key}={value}" for key, value in fields if str(key).endswith(_IDENTITY_SUFFIXES))
 
 
-def _find_additions(before: Any, after: Any, path: Path) -> Iterator[Path]:
+def _find_additions(before: Any, after: Any, path: PropertyPath) -> Iterator[PropertyPath]:
     """Yield the paths of new fields, and of lists that only gained elements with `*` appended."""
     if is_unset(before):
         yield path
@@ -118,15 +118,15 @@ def _find_additions(before: Any, after: Any, path: Path) -> Iterator[Path]:
             yield from _find_additions(lost[0], new[0], (*path, "*"))
 
 
-def _flatten(value: Any, path: Path) -> dict[Path, list[Any]]:
+def _flatten(value: Any, path: PropertyPath) -> dict[PropertyPath, list[Any]]:
     """Pool the leaves by path: `[{"Days": 1}, {"Days": 7}]` gives `{(*path, "*", "Days"): [1, 7]}`."""
-    flat: dict[Path, list[Any]] = {}
+    flat: dict[PropertyPath, list[Any]] = {}
     for leaf_path, leaf in _walk(value, path, 0):
         flat.setdefault(leaf_path, []).append(leaf)
     return flat
 
 
-def _walk(value: Any, path: Path, depth: int) -> Iterator[tuple[Path, Any]]:
+def _walk(value: Any, path: PropertyPath, depth: int) -> Iterator[tuple[PropertyPath, Any]]:
     if value is ABSENT:
         return
     if isinstance(value, Mapping) and value and depth < _MAX_DEPTH:

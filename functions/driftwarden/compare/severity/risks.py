@@ -17,13 +17,13 @@ from driftwarden.compare.severity.retention import SHORTER_RETENTION, shortens_r
 from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.size import ZERO, rate_size
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Path, ResourceState, Severity, SeverityLevel
+from driftwarden.core.model import PropertyPath, ResourceState, Severity, SeverityLevel
 
 _CAPACITY: Final = re.compile(r"Capacity|Count|Size|Concurren|Limit")
 """Quantities that stop a resource at zero. Templates often set others to zero, such as a threshold."""
 
 
-def classify_update(record: ResourceState, path: Path, live: Any, desired: Any) -> list[Severity]:
+def classify_update(record: ResourceState, path: PropertyPath, live: Any, desired: Any) -> list[Severity]:
     """Apply the severity rules to a planned update.
 
     Args:

@@ -9,7 +9,7 @@ from typing import Final
 
 from driftwarden.compare.severity.triggers import Trigger
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import Path, Severity, SeverityLevel
+from driftwarden.core.model import PropertyPath, Severity, SeverityLevel
 from driftwarden.resources.skipped import EQUIVALENT_TYPES
 
 ANY_DEPTH: Final = "**"
@@ -56,7 +56,7 @@ class BuiltinRule:
         """Return whether the rule applies to a resource type."""
         return matches_types(resource_type, self.types)
 
-    def matches_path(self, path: Path) -> bool:
+    def matches_path(self, path: PropertyPath) -> bool:
         """Return whether a path is at or below one of the rule's paths."""
         return any(_matches_path(pattern, path) for pattern in self._patterns)
 
@@ -99,7 +99,7 @@ def filter_controls(controls: tuple[str, ...], resource_type: str) -> tuple[str,
     return tuple(filter(applies, controls))
 
 
-def _matches_path(pattern: tuple[str, ...], path: Path) -> bool:
+def _matches_path(pattern: tuple[str, ...], path: PropertyPath) -> bool:
     if not pattern:
         return True
     if pattern[0] == ANY_DEPTH:

@@ -17,7 +17,7 @@ from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.values import is_unset, parse_number
 from driftwarden.compare.severity.words import compile_words, to_snake_case
-from driftwarden.core.model import ABSENT, Path, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath, Severity, SeverityLevel
 
 _FACTOR: Final = 50
 _FAR_FROM_ZERO: Final = 1000
@@ -79,7 +79,7 @@ def _may_be_filled_in(leaf: LeafChange, prop: PropertyContext) -> bool:
     return is_unset(leaf.before) and "*" in leaf.path and not prop.name.endswith("Limit")
 
 
-def _get_leaf_property(resource_type: str, path: Path) -> PropertyContext:
+def _get_leaf_property(resource_type: str, path: PropertyPath) -> PropertyContext:
     prop = get_root_context(resource_type)
     for step in path:
         if step == "*":

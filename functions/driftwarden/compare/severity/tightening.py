@@ -22,7 +22,7 @@ from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.stricter_names import is_stricter_by_name
 from driftwarden.compare.severity.values import is_masked, to_text
 from driftwarden.compare.severity.words import compile_words, is_name, to_snake_case
-from driftwarden.core.model import Path, Severity, SeverityLevel
+from driftwarden.core.model import PropertyPath, Severity, SeverityLevel
 
 _GENERAL_RULE: Final = "G5"
 """The rule id of a change that no specific rule covers."""
@@ -87,7 +87,7 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
     return None
 
 
-def _describe_change(leaf: LeafChange, path: Path, schema_prefix: Path) -> str:
+def _describe_change(leaf: LeafChange, path: PropertyPath, schema_prefix: PropertyPath) -> str:
     """Return a clause such as "an entry of Rules was added"."""
     # Map keys are the user's own. They could be secret, or chosen to look like a safeguard.
     names = [str(step) for step in schema_prefix if step != "*"]
@@ -101,7 +101,7 @@ def _describe_change(leaf: LeafChange, path: Path, schema_prefix: Path) -> str:
     return f"{subject} was changed"
 
 
-def _get_schema_prefix(resource_type: str, path: Path) -> Path:
+def _get_schema_prefix(resource_type: str, path: PropertyPath) -> PropertyPath:
     """Return the leading steps of a path that are list positions or properties in the type's schema."""
     shape = get_root_context(resource_type).shape
     for index, step in enumerate(map(str, path)):

@@ -12,13 +12,13 @@ from typing import Any, Final
 from driftwarden.compare.severity.inference import infer_unsafe_value
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.rules import get_rules_for_path
-from driftwarden.core.model import ABSENT, Path, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
 
 _ANY_VALUE: Final = "any other value"
 
 
 @lru_cache(maxsize=4096, typed=True)
-def is_unsafe_value(resource_type: str, path: Path, default: Any, value: str | int) -> bool:
+def is_unsafe_value(resource_type: str, path: PropertyPath, default: Any, value: str | int) -> bool:
     """Return whether a rule rates a scalar high or critical because of its value.
 
     A rule does not count if it also matches the opposite change, or any value that is set.

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.compare.severity.values import is_unset, parse_number
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 
 
 def compile_words(words: str) -> re.Pattern[str]:
@@ -47,7 +47,7 @@ class SettingNames:
     is_switch: bool
 
     @classmethod
-    def from_path(cls, path: Path) -> SettingNames:
+    def from_path(cls, path: PropertyPath) -> SettingNames:
         segments = [str(segment) for segment in path if segment != "*"]
         is_switch = False
         while len(segments) > 1 and _SWITCH_NAME.fullmatch(segments[-1]):
@@ -89,7 +89,7 @@ def to_snake_case(names: Iterable[str]) -> str:
     return "_".join(word.lower() for name in names for word in _WORD.findall(name))
 
 
-def format_path_words(path: Path) -> str:
+def format_path_words(path: PropertyPath) -> str:
     """Return a path in snake case, with a word for each list index: `Rules.*.Id` is `rules_element_id`."""
     names = []
     for step in path:

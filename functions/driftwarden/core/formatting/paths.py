@@ -11,7 +11,7 @@ import re
 from typing import Final, overload
 
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.redacted import PrintedPath, RedactedPath
 
 _QUOTED: Final = r'"(?:[^"\\]|\\.)*"'
@@ -39,8 +39,8 @@ class Wildcard(str):
 @overload
 def format_path(path: RedactedPath) -> PrintedPath: ...
 @overload
-def format_path(path: Path) -> str: ...
-def format_path(path: Path) -> str:
+def format_path(path: PropertyPath) -> str: ...
+def format_path(path: PropertyPath) -> str:
     """Format `("Rules", 0, "a.b")` as `Rules[0]."a.b"`. `parse_path` reverses it."""
     text = ""
     for segment in path:
@@ -61,7 +61,7 @@ def parse_printed_path(text: PrintedPath) -> RedactedPath:
     return RedactedPath(parse_path(text))
 
 
-def parse_path(text: str) -> Path:
+def parse_path(text: str) -> PropertyPath:
     """Split a path into segments. Those with an unescaped `*` are `Wildcard` strings.
 
     Raises:
@@ -116,7 +116,7 @@ def matches_segment(pattern: str | int, segment: str | int) -> bool:
     return pattern == segment
 
 
-def matches_path(pattern: Path, path: Path) -> bool:
+def matches_path(pattern: PropertyPath, path: PropertyPath) -> bool:
     """Return whether `path` or one of its ancestors matches a parsed path."""
     return len(path) >= len(pattern) and all(map(matches_segment, pattern, path))
 

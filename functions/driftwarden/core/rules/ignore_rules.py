@@ -9,7 +9,7 @@ from typing import Any
 
 from driftwarden.core.construct_paths import contains_construct
 from driftwarden.core.findings import Suppression, SuppressionKind
-from driftwarden.core.model import Path, ResourceState, SeverityLevel
+from driftwarden.core.model import PropertyPath, ResourceState, SeverityLevel
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,12 +29,12 @@ class FileRule:
     stack: str
     logical_id: str
     resource_type: str
-    path: Path
+    path: PropertyPath
     reason: str
     owner: str = ""
     location: str = field(default="", compare=False)
     expires: date | None = None
-    conditions: tuple[tuple[Path, Any], ...] = field(default=(), hash=False)
+    conditions: tuple[tuple[PropertyPath, Any], ...] = field(default=(), hash=False)
     added_by: str = field(default="", compare=False)
     added_at: str = field(default="", compare=False)
 
@@ -109,7 +109,7 @@ class TrustedAccount(FileRule):
     stack: str = "*"
     logical_id: str = "*"
     resource_type: str = "*"
-    path: Path = ()
+    path: PropertyPath = ()
     reason: str = ""
 
 

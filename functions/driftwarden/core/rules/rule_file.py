@@ -50,7 +50,7 @@ from pydantic import (
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.sanitize import has_readable_text
-from driftwarden.core.model import ABSENT, Path, SeverityLevel, SourceKind
+from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel, SourceKind
 from driftwarden.core.roles import parse_role
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion
@@ -98,7 +98,7 @@ class RuleFile:
         return self
 
 
-def _parse_path(text: Any) -> Path:
+def _parse_path(text: Any) -> PropertyPath:
     if not (isinstance(text, str) and text.strip()):
         raise ValueError("expected a property path")
     return parse_path(text)
@@ -128,7 +128,7 @@ def _check_fields(fields: dict[str, Any]) -> dict[str, Any]:
     return fields
 
 
-def _iter_conditions(fields: dict[str, Any], parent: Path) -> Iterator[tuple[Path, Any]]:
+def _iter_conditions(fields: dict[str, Any], parent: PropertyPath) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield each field's path and pattern. TOML turns an unquoted dotted key into nested tables."""
     for name, pattern in fields.items():
         path = (*parent, *_parse_path(name))
@@ -163,8 +163,8 @@ class _RuleTable(BaseModel):
         arguments["conditions"] = tuple(self._iter_own_conditions())
         return arguments
 
-    def _iter_own_conditions(self) -> Iterator[tuple[Path, Any]]:
-        whole_value: Path = ()
+    def _iter_own_conditions(self) -> Iterator[tuple[PropertyPath, Any]]:
+        whole_value: PropertyPath = ()
         if self.absent:
             yield whole_value, ABSENT
         elif self.value is not None:
@@ -174,7 +174,7 @@ class _RuleTable(BaseModel):
 
 
 class _IgnoreTable(_RuleTable):
-    path: Annotated[Path, PlainValidator(_parse_path)]
+    path: Annotated[PropertyPath, PlainValidator(_parse_path)]
     max_severity: SeverityLevel = SeverityLevel.CRITICAL
     by: Annotated[str, AfterValidator(parse_role)] = ""
 
@@ -193,7 +193,7 @@ class _IgnoreTable(_RuleTable):
 
 
 class _SeverityTable(_RuleTable):
-    path: Annotated[Path, PlainValidator(_parse_path)] = ()
+    path: Annotated[PropertyPath, PlainValidator(_parse_path)] = ()
     rule: Annotated[str, AfterValidator(str.upper)] = ""
     level: SeverityLevel
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from driftwarden.core.formatting.paths import matches_segment, parse_pattern
 from driftwarden.core.keyed_lists import get_element_name
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 
 
 def matches_scalar(pattern: Any, value: Any) -> bool:
@@ -16,7 +16,9 @@ def matches_scalar(pattern: Any, value: Any) -> bool:
     return matches_segment(parse_pattern(_to_text(pattern)), _to_text(value))
 
 
-def iter_matches(value: Any, pattern: Path, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+def iter_matches(
+    value: Any, pattern: PropertyPath, path: PropertyPath = ()
+) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield the parts of a value at a path pattern, with their paths. A missing part is ABSENT.
 
     Args:

@@ -12,7 +12,7 @@ from typing import Any, Final, Protocol
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import Path, SeverityLevel, SourceKind
+from driftwarden.core.model import PropertyPath, SeverityLevel, SourceKind
 from driftwarden.core.summary import NO_SUMMARY, Summary
 from driftwarden.findings.authors.waiting import can_wait_for_author, is_trail_record_late
 from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, Author, AuthorState
@@ -33,10 +33,10 @@ class AuthorLookup(Protocol):
     def find(self, finding: Finding) -> Author:
         """Return the author of a reported finding's live value."""
 
-    def find_new(self, logical_id: str, path: Path, value: Any) -> Author:
+    def find_new(self, logical_id: str, path: PropertyPath, value: Any) -> Author:
         """Return the author of a value that is no finding, such as a restored one."""
 
-    def refresh(self, logical_id: str, path: Path, author: Author, last_seen: str) -> Author:
+    def refresh(self, logical_id: str, path: PropertyPath, author: Author, last_seen: str) -> Author:
         """Look up an author again unless it is final, for a value that was still live at `last_seen`."""
 
 

@@ -23,7 +23,7 @@ from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Outcome, Path, ResourceState, SeverityLevel
+from driftwarden.core.model import Outcome, PropertyPath, ResourceState, SeverityLevel
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
@@ -93,7 +93,10 @@ def _get_comparable_coverage(history: FindingHistory, evidence: ScanEvidence) ->
 
 
 def _iter_loss_notices(
-    resource: ResourceResult, lost: Mapping[Path, str], findings: Sequence[Finding], redactor: Redactor
+    resource: ResourceResult,
+    lost: Mapping[PropertyPath, str],
+    findings: Sequence[Finding],
+    redactor: Redactor,
 ) -> Iterator[Notice]:
     """Yield one notice for the paths that a hash still watches, and one for the others."""
     for is_hashed, paths in group_by(lost, lambda path: _is_hashed(path, resource, findings)).items():
@@ -112,7 +115,7 @@ def _iter_loss_notices(
         )
 
 
-def _is_hashed(path: Path, resource: ResourceResult, findings: Sequence[Finding]) -> bool:
+def _is_hashed(path: PropertyPath, resource: ResourceResult, findings: Sequence[Finding]) -> bool:
     """Return whether a stored hash of the live value would still reveal an edit at an uncompared path."""
     # The snapshot has no hash of an edited value, but the open finding has one.
     if is_within(path, [finding.path for finding in findings if not finding.suppression]):
@@ -122,7 +125,7 @@ def _is_hashed(path: Path, resource: ResourceResult, findings: Sequence[Finding]
     return overlaps(before_index, resource.hashed_paths)
 
 
-def find_uncompared_paths(resource: ResourceResult, record: ResourceState) -> dict[Path, str]:
+def find_uncompared_paths(resource: ResourceResult, record: ResourceState) -> dict[PropertyPath, str]:
     """Return why paths were not compared, except for those that cannot be edited.
 
     The empty path stands for the whole resource. If a path has several reasons, that of an unknown value
@@ -148,7 +151,7 @@ def find_uncompared_paths(resource: ResourceResult, record: ResourceState) -> di
     return gaps
 
 
-def _find_declared(value: Any, path: Path) -> Path | None:
+def _find_declared(value: Any, path: PropertyPath) -> PropertyPath | None:
     """Return the path up to a text such as a JSON document, or None if it leads to an undeclared field."""
     for length, step in enumerate(path):
         if isinstance(value, str):
@@ -167,14 +170,14 @@ def _iter_children(value: Any) -> Iterator[tuple[str | int, Any]]:
     return iter(())
 
 
-def encode_coverage(record: ResourceState, gaps: Mapping[Path, str]) -> str:
+def encode_coverage(record: ResourceState, gaps: Mapping[PropertyPath, str]) -> str:
     """Return the marked hashes of a resource's declared paths, optional reads and child collections."""
     undeclared = dict.fromkeys(select_reader(record).optional_properties)
     if parent := find_parent_type(record.resource_type):
         undeclared |= {collection.name: None for collection in parent.children}
 
     marks = [_UNCOMPARED + _hash(path) for path in gaps]
-    pending: list[tuple[Path, Any]] = [((), {**undeclared, **record.properties})]
+    pending: list[tuple[PropertyPath, Any]] = [((), {**undeclared, **record.properties})]
     while pending:
         path, value = pending.pop()
         if path not in gaps:
@@ -183,13 +186,13 @@ def encode_coverage(record: ResourceState, gaps: Mapping[Path, str]) -> str:
     return "".join(sorted(marks))
 
 
-def _hash(path: Path) -> str:
+def _hash(path: PropertyPath) -> str:
     """Return six hexadecimal digits for a path, in which all list indexes count as the same."""
     text = ".".join(to_wildcard_path(path))
     return f"{zlib.crc32(text.encode(errors='replace')) >> 8:06x}"
 
 
-def is_no_longer_compared(path: Path, before: str, after: str) -> bool:
+def is_no_longer_compared(path: PropertyPath, before: str, after: str) -> bool:
     """Return whether a path was lost between two results of `encode_coverage`."""
     compared = _COMPARED + _hash(path)
     uncompared = _UNCOMPARED + _hash(path)

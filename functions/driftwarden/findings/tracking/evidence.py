@@ -21,7 +21,7 @@ from driftwarden.core.model import (
     NotComparedCause,
     OtherStacks,
     Outcome,
-    Path,
+    PropertyPath,
     ResourceState,
 )
 from driftwarden.core.rules.ignore_rules import FileRule
@@ -87,7 +87,7 @@ class ScanEvidence:
             return knows_all_resources or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
         return _was_resource_compared(resource, self.inputs.records.get(logical_id))
 
-    def was_path_compared(self, logical_id: str, path: Path) -> bool:
+    def was_path_compared(self, logical_id: str, path: PropertyPath) -> bool:
         """Return whether the resource was compared, and nothing hid the value at a path of it."""
         if not self.was_compared(logical_id):
             return False
@@ -147,7 +147,7 @@ def _is_partly_compared(resource: ResourceResult) -> bool:
     return any(gap.fixable for gap in resource.gaps)
 
 
-def _is_declared_value_known(record: ResourceState, path: Path) -> bool:
+def _is_declared_value_known(record: ResourceState, path: PropertyPath) -> bool:
     """Return whether the declared value has no unknown part or dynamic reference.
 
     If the path leads into a list or a text, all of that list or text must be known.

@@ -14,7 +14,7 @@ from driftwarden.compare.rules.elements import get_element, get_property
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, SourceKind
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState, SourceKind
 from driftwarden.core.property_paths import is_within, iter_leaves, overlaps
 from driftwarden.keep.template.changes import allows_replacement, requires_replacement
 from driftwarden.keep.template.declarations import DeclarationComparer
@@ -39,10 +39,10 @@ class PropertyLocation(NamedTuple):
     """A path in the properties of one resource."""
 
     logical_id: str
-    path: Path
+    path: PropertyPath
 
     @property
-    def template_path(self) -> Path:
+    def template_path(self) -> PropertyPath:
         """The path from the root of the template."""
         return ("Resources", self.logical_id, "Properties", *self.path)
 
@@ -71,7 +71,7 @@ def check_directly_declared(record: ResourceState, item: KeepCandidate) -> None:
             )
 
 
-def check_no_undeployed_change(draft: TemplateDraft, deployed: ResourceState, path: Path) -> None:
+def check_no_undeployed_change(draft: TemplateDraft, deployed: ResourceState, path: PropertyPath) -> None:
     """Refuse to overwrite a change that the user has made in the file, but not deployed."""
     in_file = draft.resolve(deployed)
     old = normalize(get_element(deployed.resource_type, deployed.properties, path))
@@ -150,9 +150,9 @@ def check_side_effects(
     return []
 
 
-def _list_derived_paths(edited: Sequence[PropertyLocation], generated: Sequence[str]) -> list[Path]:
+def _list_derived_paths(edited: Sequence[PropertyLocation], generated: Sequence[str]) -> list[PropertyPath]:
     """Return the properties of the generated resources that SAM derives from the edited ones."""
-    paths: list[Path] = []
+    paths: list[PropertyPath] = []
     for location in edited:
         derived_property = _DERIVED_BY_SAM.get(str(location.path[0]))
         if derived_property is None:
@@ -163,12 +163,12 @@ def _list_derived_paths(edited: Sequence[PropertyLocation], generated: Sequence[
     return paths
 
 
-def _list_changed_leaves(old: Any, new: Any) -> list[Path]:
+def _list_changed_leaves(old: Any, new: Any) -> list[PropertyPath]:
     on_one_side = set(iter_leaves(old)) ^ set(iter_leaves(new))
     return sorted({path for path, _ in on_one_side}, key=str)
 
 
-def format_template_paths(paths: Sequence[Path]) -> str:
+def format_template_paths(paths: Sequence[PropertyPath]) -> str:
     """Name places in a template, such as `Queue:DelaySeconds`, `Mappings.Stages.test` and `Outputs.Url`."""
     names = []
     for path in paths:
@@ -182,7 +182,7 @@ def format_template_paths(paths: Sequence[Path]) -> str:
     return join_names(list(dict.fromkeys(names)), _MAX_NAMES)
 
 
-def build_sharing_refusal(paths: Sequence[Path]) -> Refusal:
+def build_sharing_refusal(paths: Sequence[PropertyPath]) -> Refusal:
     """Return the refusal of a patch that would also change the values at `paths`."""
     reason = (
         f"The parameter, mapping entry, anchor or SAM property also supplies {format_template_paths(paths)}"

@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.patching.list_plan import Element, order_list_operations, plan_list_change
@@ -77,7 +77,7 @@ class ExpressionEditor:
             text = TemplateText(text).apply(operation)
         return text
 
-    def change(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+    def change(self, path: PropertyPath, expression: Any, old: Any, new: Any) -> None:
         """Make the expression at `path`, which resolves to `old`, resolve to `new`. Each can be ABSENT.
 
         The change is made as deep in the expression as possible, so that the rest keeps its text. The first
@@ -105,7 +105,7 @@ class ExpressionEditor:
                 self._replace_whole_value(path, expression, old, new)
 
     def _change_map(
-        self, path: Path, expression: Any, old: Mapping[str, Any], new: Mapping[str, Any]
+        self, path: PropertyPath, expression: Any, old: Mapping[str, Any], new: Mapping[str, Any]
     ) -> None:
         self._check_added_ids(expression, old, new)
         for key in {**new, **old}:  # Additions come first, so that the map is never empty.
@@ -123,7 +123,7 @@ class ExpressionEditor:
             if is_opaque(text):
                 self._build_expression(text, removed_expressions)  # Refuses the id if a reference is lost.
 
-    def _remove(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+    def _remove(self, path: PropertyPath, expression: Any, old: Any, new: Any) -> None:
         """Remove or empty a value. Inactive branches in it stay, because other stacks need them."""
         has_conditional_members = not is_function(expression) and "Fn::If" in list_inputs(expression)
         if not has_conditional_members:
@@ -133,7 +133,7 @@ class ExpressionEditor:
         else:
             self.change(path, expression, old, {})
 
-    def _convert_to_list(self, path: Path, expression: Any, old: Any, new: list[Any]) -> None:
+    def _convert_to_list(self, path: PropertyPath, expression: Any, old: Any, new: list[Any]) -> None:
         """Turn a single value, such as a policy's only statement, into a list."""
         if isinstance(old, Mapping):
             self.operations.append(TemplateOperation(path, [expression], "wrap"))
@@ -148,7 +148,7 @@ class ExpressionEditor:
                 elements.append(self._to_expression(value))
         self.operations.append(TemplateOperation(path, elements))
 
-    def _replace_whole_value(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+    def _replace_whole_value(self, path: PropertyPath, expression: Any, old: Any, new: Any) -> None:
         if is_hidden(old):
             raise Refusal(
                 "The value comes from a dynamic reference", "Change it in the service that stores it"
@@ -171,7 +171,9 @@ class ExpressionEditor:
             raise Refusal("The new value would contain a secret, a dynamic reference or an unknown value")
         return self._build_expression(value, old_expression)
 
-    def _change_branch(self, path: Path, arguments: list[Any], condition: str, old: Any, new: Any) -> None:
+    def _change_branch(
+        self, path: PropertyPath, arguments: list[Any], condition: str, old: Any, new: Any
+    ) -> None:
         is_true = self._draft.evaluator.conditions.evaluate(condition)
         if not isinstance(is_true, bool):
             raise Refusal(f"The value depends on the condition {condition}, whose result is unknown")
@@ -184,7 +186,7 @@ class ExpressionEditor:
         else:
             self.change(path, branch, old, new)
 
-    def _change_function(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+    def _change_function(self, path: PropertyPath, expression: Any, old: Any, new: Any) -> None:
         parameters = self._draft.source.parameters
         parameter_by_variable = {"${" + name + "}": name for name in parameters}
         match expression:
@@ -210,7 +212,7 @@ class ExpressionEditor:
         literal_editor.change(path, entry, old, new)
         self.operations.extend(literal_editor.operations)
 
-    def _replace_function(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+    def _replace_function(self, path: PropertyPath, expression: Any, old: Any, new: Any) -> None:
         """Write a new expression in place of one that has no single input to change, such as `Fn::Join`."""
         _check_function_replaceable(expression, old)
         written = self._to_expression(new, expression)
@@ -238,7 +240,9 @@ class ExpressionEditor:
         if name in iter_strings(template.document.get("Rules")):
             self.notes.append(f"Check that the template's Rules allow the new value of the parameter {name}.")
 
-    def _change_list(self, path: Path, expressions: list[Any], old: list[Any], new: list[Any]) -> None:
+    def _change_list(
+        self, path: PropertyPath, expressions: list[Any], old: list[Any], new: list[Any]
+    ) -> None:
         """Change, insert and remove single elements, so that the others keep their text."""
         elements = self._list_elements(expressions, old)
         plan = plan_list_change(elements, new, end_position=len(expressions))

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value
 from driftwarden.keep.template.sam_transform import SAM_TYPE_PREFIX
 from driftwarden.keep.text.refusal import Refusal
@@ -52,7 +52,7 @@ class SamConverter:
         self._owner = _find_owner(template, logical_id)
         self._type = resource_type
 
-        self.path: Path = ("Resources", self._owner, "Properties")
+        self.path: PropertyPath = ("Resources", self._owner, "Properties")
         event_path = (*self.path, "Events", logical_id.removeprefix(self._owner))
         if get_value(template.document, event_path) is not ABSENT:
             self.path = (*event_path, "Properties")

@@ -8,14 +8,14 @@ from enum import Enum, auto
 from typing import Any, Final
 
 from driftwarden.compare.rules.elements import get_property
-from driftwarden.core.model import Path, ResourceState, SourceKind
+from driftwarden.core.model import PropertyPath, ResourceState, SourceKind
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath, get_schema
 from driftwarden.resources.skipped import EQUIVALENT_TYPES
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.state.template.identifiers import IMMUTABLE_NAME
 
-WHOLE_RESOURCE: Final[Path] = ()
+WHOLE_RESOURCE: Final[PropertyPath] = ()
 
 
 class Action(Enum):
@@ -45,8 +45,8 @@ class ResourceChange:
     action: Action
     record: ResourceState | None = field(default=None, repr=False)
     evaluated_properties: Any = field(default=None, repr=False)
-    paths: tuple[Path, ...] = field(default=(), repr=False)
-    undetermined: Mapping[Path, str] = field(default_factory=dict, repr=False)
+    paths: tuple[PropertyPath, ...] = field(default=(), repr=False)
+    undetermined: Mapping[PropertyPath, str] = field(default_factory=dict, repr=False)
     cause: str = ""
     may_replace: bool = False
 
@@ -72,7 +72,7 @@ class ResourceChange:
         return not IMMUTABLE_NAME.fullmatch(name)
 
 
-def requires_replacement(resource_type: str, paths: Iterable[Path], source: SourceKind) -> bool:
+def requires_replacement(resource_type: str, paths: Iterable[PropertyPath], source: SourceKind) -> bool:
     """Return whether a change at one of the paths always replaces a resource."""
     create_only: list[SchemaPath] = []
     if schema := get_schema(resource_type):
@@ -88,7 +88,7 @@ def requires_replacement(resource_type: str, paths: Iterable[Path], source: Sour
     return False
 
 
-def allows_replacement(resource_type: str, paths: Iterable[Path]) -> bool:
+def allows_replacement(resource_type: str, paths: Iterable[PropertyPath]) -> bool:
     """Return whether a change at one of the paths could replace a resource."""
     schema = get_schema(resource_type)
     if schema is None or resource_type in ("AWS::CloudFormation::CustomResource", *EQUIVALENT_TYPES):
@@ -98,5 +98,5 @@ def allows_replacement(resource_type: str, paths: Iterable[Path]) -> bool:
     return any(_overlaps(path, pattern) for path in paths for pattern in patterns)
 
 
-def _overlaps(path: Path, pattern: SchemaPath) -> bool:
+def _overlaps(path: PropertyPath, pattern: SchemaPath) -> bool:
     return all(expected in ("*", step) for step, expected in zip(path, pattern, strict=False))

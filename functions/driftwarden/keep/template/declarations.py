@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from driftwarden.compare.declared.lossy_text import restore_text
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.keep.template.next_values import NEW_VALUE
 from driftwarden.secrets import MASK
@@ -24,7 +24,7 @@ from driftwarden.state.template.functions import to_text
 class PossibleChange(NamedTuple):
     """A path, with list indexes, at which two declarations may differ."""
 
-    path: Path
+    path: PropertyPath
     is_certain: bool
 
 
@@ -48,7 +48,7 @@ class DeclarationComparer:
         """Return whether at least one change is certain."""
         return any(change.is_certain for change in self.iter_changes(old, new))
 
-    def iter_changes(self, old: Any, new: Any, path: Path = ()) -> Iterator[PossibleChange]:
+    def iter_changes(self, old: Any, new: Any, path: PropertyPath = ()) -> Iterator[PossibleChange]:
         """Yield each path that may differ."""
         if isinstance(old, Mapping) and isinstance(new, Mapping):
             if self.has_lossy_text:

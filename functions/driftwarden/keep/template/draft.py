@@ -11,7 +11,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.keep.template.sam_transform import SAM_TRANSFORM, expand_sam
 from driftwarden.keep.template.traces import trace_expression
 from driftwarden.keep.text.refusal import Refusal
@@ -81,21 +81,21 @@ class TemplateDraft:
             has_lossy_text=False,
         )
 
-    def list_changes(self, other: TemplateDraft) -> list[Path]:
+    def list_changes(self, other: TemplateDraft) -> list[PropertyPath]:
         """Return the paths in `template` at which an expression, or anything that it reads, differs."""
         own = self._traces
         others = other._traces
         return [path for path in own | others if own.get(path) != others.get(path)]
 
     @cached_property
-    def _traces(self) -> dict[Path, list[Any]]:
+    def _traces(self) -> dict[PropertyPath, list[Any]]:
         sections = {"Resources": self.template.resources, "Outputs": self.template.outputs}
         return {
             path: trace_expression(self.evaluator, item) for path, item in _iter_expressions(sections, ())
         }
 
 
-def _iter_expressions(value: Any, path: Path) -> Iterator[tuple[Path, Any]]:
+def _iter_expressions(value: Any, path: PropertyPath) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield each scalar, list and intrinsic function in nested maps, with its path."""
     if value is None:
         return

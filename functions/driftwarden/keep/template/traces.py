@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.state.template.evaluator import Evaluator, is_function, list_variables
 
 
-def trace_expression(evaluator: Evaluator, expression: Any, path: Path = ()) -> list[Any]:
+def trace_expression(evaluator: Evaluator, expression: Any, path: PropertyPath = ()) -> list[Any]:
     """Return the expression that yields the value at `path`, followed by everything that it reads.
 
     Two templates with equal traces give the same value, even if that value is unknown or secret.

@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal
 
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.keep.text.positions import Node, NodeTree, find_line_end
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.text.render import Renderer
@@ -28,7 +28,7 @@ _ANCHOR: Final = re.compile(r"&\S+ +")
 class TemplateOperation:
     """Sets the value at a path of the parsed file. ABSENT removes it, and missing maps are created."""
 
-    path: Path = field(repr=False)
+    path: PropertyPath = field(repr=False)
     value: Any = field(repr=False)
     mode: Literal["set", "insert", "wrap"] = "set"
     """`insert` adds an element before the one at `path`. For `wrap`, `value` is a list of the old value."""
@@ -71,11 +71,11 @@ class TemplateText:
             return self._splicer.splice(node.start - len(_DASH), node.start, _DASH)
         return self._replace(parent, key, value)
 
-    def _rewrite_parent(self, parent_path: Path, key: str | int, value: Any) -> str:
+    def _rewrite_parent(self, parent_path: PropertyPath, key: str | int, value: Any) -> str:
         """Add a first member or remove the last one. Block style has no empty map or list to edit."""
         return self.apply(TemplateOperation(parent_path, _build_collection(key, value)))
 
-    def mask(self, paths: list[Path], mask: str) -> str:
+    def mask(self, paths: list[PropertyPath], mask: str) -> str:
         """Return the text with the scalars at the paths masked. The lines keep their numbers."""
         ranges = set()
         for path in paths:

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import yaml
 
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.state.template.parser import QUESTION_MARK, get_function_name
 
@@ -84,7 +84,7 @@ class NodeTree:
         except (yaml.YAMLError, AttributeError):
             raise Refusal("The file uses YAML syntax that cannot be edited in place") from None
 
-    def find(self, path: Path) -> tuple[Node, int]:
+    def find(self, path: PropertyPath) -> tuple[Node, int]:
         """Return the last node on a path that exists, and its depth. Follows aliases and merge keys."""
         node = self._root
         for depth, key in enumerate(path):

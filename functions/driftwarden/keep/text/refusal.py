@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 
 
 class Refusal(DriftwardenError):
@@ -16,7 +16,7 @@ class Refusal(DriftwardenError):
     """
 
     def __init__(
-        self, reason: str, step: str = "Edit the file by hand", side_effects: Sequence[Path] = ()
+        self, reason: str, step: str = "Edit the file by hand", side_effects: Sequence[PropertyPath] = ()
     ) -> None:
         super().__init__(f"{reason}. {step}.")
         self.side_effects = side_effects

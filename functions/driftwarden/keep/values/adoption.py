@@ -10,14 +10,14 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
-from pathlib import Path as FilePath
+from pathlib import Path
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.rules.elements import get_element, replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps, replace_value
 from driftwarden.core.unknown_values import has_masked, has_unknown
 from driftwarden.keep.template.changes import ResourceChange
@@ -46,7 +46,7 @@ class AdoptionChecker:
         self,
         scanner: ResourceScanner,
         changes: Mapping[str, ResourceChange],
-        find_asset: Callable[[str], FilePath | None],
+        find_asset: Callable[[str], Path | None],
     ) -> None:
         self._scanner = scanner
         self._find_asset = find_asset
@@ -83,7 +83,7 @@ class AdoptionChecker:
         """Return whether a scan of `live` against `new` reports anything at the path of a difference."""
         return overlaps(difference.path, self.list_differences(new, live))
 
-    def list_differences(self, new: ResourceState, live: Properties) -> list[Path]:
+    def list_differences(self, new: ResourceState, live: Properties) -> list[PropertyPath]:
         """Return the paths that a scan of `live` against `new` reports."""
         scanner = self._scanner
         builder = ExpectedStateBuilder(

@@ -8,7 +8,7 @@ from typing import Any
 
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.elements import get_property
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import get_value
 
 
@@ -69,7 +69,7 @@ def _means_unset(prop: PropertyContext, live: Any) -> bool:
     return bool(live == prop.spec.empty and prop.get_default() in (ABSENT, live))
 
 
-def find_unset_block(resource_type: str, live: Any, path: Path) -> Path:
+def find_unset_block(resource_type: str, live: Any, path: PropertyPath) -> PropertyPath:
     """Return the path of the block around `path` whose live value means "not set", or else `path`."""
     for block in list_parents(path):
         if _means_unset(get_property(resource_type, block), get_value(live, block)):
@@ -77,6 +77,6 @@ def find_unset_block(resource_type: str, live: Any, path: Path) -> Path:
     return path
 
 
-def list_parents(path: Path) -> list[Path]:
+def list_parents(path: PropertyPath) -> list[PropertyPath]:
     """Return `A` and `A.B` for the path `A.B.C`."""
     return [path[:length] for length in range(1, len(path))]

@@ -15,7 +15,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import ABSENT, Path, SeverityLevel, StackState
+from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel, StackState
 from driftwarden.core.property_paths import iter_leaves, iter_strings
 from driftwarden.core.unknown_values import contains_unknown, has_masked
 from driftwarden.keep.text.refusal import Refusal
@@ -52,7 +52,7 @@ class KeepCandidate:
         return self.result is other.result
 
     @property
-    def template_path(self) -> Path:
+    def template_path(self) -> PropertyPath:
         """Where the expanded template declares the value."""
         return ("Resources", self.finding.logical_id, "Properties", *self.difference.path)
 
@@ -146,7 +146,7 @@ def check_variables(item: KeepCandidate, remove_identifiers: Callable[[str], str
 
 def has_opaque_variable(
     resource_type: str,
-    path: Path,
+    path: PropertyPath,
     expected: object,
     live: object,
     remove_identifiers: Callable[[str], str] = str,

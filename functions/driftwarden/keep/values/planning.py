@@ -15,7 +15,7 @@ from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.elements import get_property, has_elements, replace_element
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.keep.values.declared_values import (
     find_unset_block,
@@ -67,7 +67,7 @@ class ValuePlanner:
 
     def _insert_live_values(
         self, properties: Properties, differences: Sequence[Difference]
-    ) -> tuple[Properties, list[Path]]:
+    ) -> tuple[Properties, list[PropertyPath]]:
         """Return the properties with the live values, and the changed paths."""
         paths = []
         for difference in differences:
@@ -87,7 +87,7 @@ class ValuePlanner:
                 dependent_paths.append(dependent_path)
         return properties, list(dict.fromkeys(paths + dependent_paths))
 
-    def _choose_path_and_value(self, difference: Difference) -> tuple[Path, Any]:
+    def _choose_path_and_value(self, difference: Difference) -> tuple[PropertyPath, Any]:
         """Return the path to set, and its value. A block that the file or AWS lacks is set as a whole."""
         path = difference.path
         live = (difference.unhashed or difference).live
@@ -108,7 +108,9 @@ class ValuePlanner:
             live = self._differ.remove_sibling_values(prop, get_value(self._declared, path), live)
         return path, to_declared_value(prop, live)
 
-    def _iter_dependents(self, changed: Path, in_aws_form: Properties) -> Iterator[tuple[Path, Any]]:
+    def _iter_dependents(
+        self, changed: PropertyPath, in_aws_form: Properties
+    ) -> Iterator[tuple[PropertyPath, Any]]:
         """Yield the path and the live value of each property that must change together with `changed`.
 
         An example is a table's `ProvisionedThroughput` for its `BillingMode`. A scan may not report it.
@@ -140,7 +142,7 @@ class ValuePlanner:
             return bool(to_declared_value(prop, live) != prop.get_initial_value(self._live, self._live))
         return bool(normalize(declared) != normalize(live))
 
-    def _remove_emptied_parents(self, in_file_form: Properties, path: Path) -> Properties:
+    def _remove_emptied_parents(self, in_file_form: Properties, path: PropertyPath) -> Properties:
         """Remove the lists and maps around `path` that have lost their last member."""
         for length in range(len(path), 0, -1):
             block = path[:length]

@@ -12,7 +12,7 @@ from typing import Any
 from driftwarden.compare.rules.elements import get_element, replace_element
 from driftwarden.core.answer import YES, Answer
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.remediation.model.items import PlanItem
@@ -55,7 +55,7 @@ def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | Non
 
 def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
     """Return yes only if no finding contradicts the item, its old value is gone, and it was compared."""
-    path: Path = item.path_segments
+    path: PropertyPath = item.path_segments
     if result is None or result.live is None or result.resolved_baseline is None:
         return Answer.unknown(f"{item.path} could not be read")
     before = strip_fingerprints(item.live)
@@ -78,7 +78,7 @@ def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
     return YES
 
 
-def _contradicts(finding: Finding, path: Path, before: Any, after: Any) -> bool:
+def _contradicts(finding: Finding, path: PropertyPath, before: Any, after: Any) -> bool:
     """Return whether a finding shows another value than `after` at, around or inside a path."""
     if not overlaps(finding.path, [path]):
         return False
@@ -86,7 +86,7 @@ def _contradicts(finding: Finding, path: Path, before: Any, after: Any) -> bool:
     if finding.path == path:
         return bool(live != after)
 
-    def narrow(value: Any, outer: Path, inner: Path) -> Any:
+    def narrow(value: Any, outer: PropertyPath, inner: PropertyPath) -> Any:
         """Return the part at the path `inner` of a value that is at the path `outer`."""
         root = replace_element(finding.resource_type, {}, outer, value)
         return get_element(finding.resource_type, root, inner)

@@ -12,13 +12,13 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.resource.result import ResourceScanResult
 
 
-def find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[Path, str]:
+def find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[PropertyPath, str]:
     """Return a reason for each selected item that a running deploy may declare."""
     return {
         item.printed_path: f"{format_path(item.printed_path)} was kept, because a running deploy may "
@@ -36,7 +36,10 @@ def add_withheld(result: RevertResult, withheld: Mapping[str, str]) -> RevertRes
 
 
 def add_blocked(
-    result: RevertResult, scanned: ResourceScanResult, reasons: Mapping[Path, str], skipped: frozenset[Path]
+    result: RevertResult,
+    scanned: ResourceScanResult,
+    reasons: Mapping[PropertyPath, str],
+    skipped: frozenset[PropertyPath],
 ) -> RevertResult:
     """Return the result with the removals that were not sent, because their put-back failed.
 

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from driftwarden.core.advice import RESTORE_BY_HAND
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.remediation.apply.child_removal import select_removals
 from driftwarden.remediation.model.jobs import RevertJob
 from driftwarden.remediation.model.plan import RefusalKind
@@ -61,7 +61,7 @@ class ApprovedWork:
     """
 
     update: CompleteUpdate | None = field(repr=False)
-    removed_paths: frozenset[Path]
+    removed_paths: frozenset[PropertyPath]
     children: list[Addition] = field(repr=False)
 
 
@@ -79,7 +79,7 @@ class Replanner:
         """Return what to send. Raises PlanNotApplicable unless it equals the selected plan entries."""
         job = self.job
         restored = self._plan_step()
-        restored_paths: frozenset[Path] = frozenset()
+        restored_paths: frozenset[PropertyPath] = frozenset()
         if job.step and restored.drifted:
             restored_paths = job.paths & {change.path_segments for change in job.step.changes}
 
@@ -140,7 +140,9 @@ class Replanner:
             raise PlanNotApplicable(RevertStatus.CHANGED, reason)
         return resolved
 
-    def _build_update(self, desired: DesiredProperties, approved_paths: frozenset[Path]) -> CompleteUpdate:
+    def _build_update(
+        self, desired: DesiredProperties, approved_paths: frozenset[PropertyPath]
+    ) -> CompleteUpdate:
         """Add the properties that must change along with `desired`, and check both against the plan."""
         update = add_dependents(self.job.resource_type, desired, self.scanned.live or {})
         path_mismatch = find_plan_mismatch(self.scanned, desired.values, approved_paths)

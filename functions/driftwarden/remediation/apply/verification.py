@@ -17,7 +17,7 @@ from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.remediation.write.scope import find_side_effects, list_written_paths
@@ -60,9 +60,9 @@ class WriteVerifier:
     context: ComparisonContext
     before: Properties = field(repr=False)
     desired: Properties = field(repr=False)
-    drifted: frozenset[Path] = field(repr=False)
+    drifted: frozenset[PropertyPath] = field(repr=False)
     sent: frozenset[str]
-    removed: frozenset[Path] = field(repr=False)
+    removed: frozenset[PropertyPath] = field(repr=False)
     from_snapshot: tuple[Difference, ...] = ()
     dependents: Sequence[Dependent] = ()
 
@@ -98,7 +98,9 @@ class WriteVerifier:
         differences = find_differences(self.record, sent, after, self.context)
         return [item for item in differences if item.kind is Kind.MODIFIED and item.path[0] in sent]
 
-    def _list_unapplied_removals(self, drift_after: list[Difference], listed: list[Path]) -> list[Difference]:
+    def _list_unapplied_removals(
+        self, drift_after: list[Difference], listed: list[PropertyPath]
+    ) -> list[Difference]:
         left = [item for item in drift_after if item.path in self.removed and item.path not in listed]
         if not left:
             return []
@@ -144,7 +146,7 @@ class WriteVerifier:
                 return True
         return False
 
-    def _get_element(self, properties: Properties, path: Path) -> Any:
+    def _get_element(self, properties: Properties, path: PropertyPath) -> Any:
         return get_element(self.record.resource_type, properties, path)
 
     def _find_drift(self, live: Properties) -> list[Difference]:
@@ -156,7 +158,7 @@ class WriteVerifier:
         return build_finding(difference, self.baseline, self.record)
 
 
-def _list_paths(differences: Sequence[Difference]) -> list[Path]:
+def _list_paths(differences: Sequence[Difference]) -> list[PropertyPath]:
     return [item.path for item in differences]
 
 

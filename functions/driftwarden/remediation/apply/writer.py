@@ -13,7 +13,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.denials import WriteAdvisor
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import ReadError, UpdateFailed, UpdateInProgress, UpdateNotSupported
-from driftwarden.core.model import DeletedResource, LiveResource, Path, Properties, ResourceState
+from driftwarden.core.model import DeletedResource, LiveResource, Properties, PropertyPath, ResourceState
 from driftwarden.remediation.apply.notes import add_withheld
 from driftwarden.remediation.apply.verification import WriteCheck, WriteVerifier
 from driftwarden.remediation.model.items import ItemKey
@@ -54,7 +54,7 @@ class ResourceWriter:
         job: RevertJob,
         scanned: ResourceScanResult,
         complete: CompleteUpdate,
-        removed_paths: frozenset[Path],
+        removed_paths: frozenset[PropertyPath],
     ) -> RevertResult:
         """Send an update, and read the resource until it shows the new values.
 

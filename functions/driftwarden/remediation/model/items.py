@@ -10,7 +10,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, parse_printed_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.truncate import MAX_EXCERPT_LENGTH, format_excerpt
-from driftwarden.core.model import ABSENT, Path, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath, Severity, SeverityLevel
 from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.versioned import ExtensibleModel
@@ -30,7 +30,7 @@ class ItemKey(NamedTuple):
     """Identifies a plan item by its resource and its redacted path."""
 
     logical_id: str
-    path: Path
+    path: PropertyPath
 
 
 class DependentChange(ExtensibleModel):

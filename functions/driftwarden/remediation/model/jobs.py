@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Final, Self
 
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.redacted import PrintedPath
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.model.items import PlanItem
@@ -59,7 +59,7 @@ class RevertJob:
     resource_type: str
     step: PlannedResource | None = None
     removal: RemovableResource | None = None
-    paths: frozenset[Path]
+    paths: frozenset[PropertyPath]
 
     @property
     def items(self) -> list[PlanItem]:
@@ -108,5 +108,5 @@ def build_all_jobs(plan: PlanContent) -> list[RevertJob]:
 
 def _select_paths(
     logical_id: str, items: Iterable[PlanItem], selector: ResourceSelector | None
-) -> frozenset[Path]:
+) -> frozenset[PropertyPath]:
     return frozenset(item.path_segments for item in items if item.is_selected(logical_id, selector))

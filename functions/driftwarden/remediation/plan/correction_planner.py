@@ -21,7 +21,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.keyed_lists import get_element_name, index_entries
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.plan.corrections import ValueRemoval, ValueReplacement, apply_corrections
@@ -130,8 +130,8 @@ class CorrectionPlanner:
         return self._build_attempt(correction, trial, _describe_correction(correction, trial.run))
 
     def find_conflicts(
-        self, corrections: Mapping[Path, ValueRemoval | ValueReplacement]
-    ) -> dict[Path, RemovalMethod]:
+        self, corrections: Mapping[PropertyPath, ValueRemoval | ValueReplacement]
+    ) -> dict[PropertyPath, RemovalMethod]:
         """Return refusals for corrections, last first, until the rest can be applied together.
 
         For example, each of two egress rules can be removed, but not both.
@@ -192,7 +192,7 @@ class CorrectionPlanner:
             return f"it holds data: {lost[0]}"
         return ""
 
-    def _get_live_parent(self, path: Path) -> Mapping[str, Any]:
+    def _get_live_parent(self, path: PropertyPath) -> Mapping[str, Any]:
         """Return the live object that contains `path`, or {} if the parent is a list."""
         parent = get_nested_value(self.live, path[:-1])
         if isinstance(parent, Mapping):

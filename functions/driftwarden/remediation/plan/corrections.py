@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from driftwarden.compare.rules.elements import replace_element
-from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.remediation.write.desired import DesiredProperties
 
@@ -16,7 +16,7 @@ from driftwarden.remediation.write.desired import DesiredProperties
 class ValueRemoval:
     """Removes elements from a list or map, or any other value entirely."""
 
-    path: Path
+    path: PropertyPath
     removed: Any
     replacement: Any = ABSENT
     """The value to write if nothing remains."""
@@ -48,7 +48,7 @@ class ValueReplacement:
     """Overwrites an undeclared value or attribute."""
 
     resource_type: str
-    path: Path
+    path: PropertyPath
     value: Any
 
     def apply(self, values: Properties) -> Properties:

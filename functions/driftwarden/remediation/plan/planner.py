@@ -19,7 +19,7 @@ from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import GateError, log_internal_error
 from driftwarden.core.findings import ExpectedFrom
-from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, Path
+from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, PropertyPath
 from driftwarden.remediation.model.plan import (
     PlanContent,
     PlannedResource,
@@ -118,7 +118,7 @@ def plan_resource(
     result: ResourceScanResult,
     scanner: ResourceScanner,
     settings: ScanSettings,
-    paths: Container[Path] | None = None,
+    paths: Container[PropertyPath] | None = None,
     check_access: AccessCheck | None = None,
 ) -> ResourcePlan:
     """Plan the update of one resource. Removals are planned by `plan_removal`.
@@ -175,7 +175,7 @@ def _iter_selected(
     result: ResourceScanResult,
     scanner: ResourceScanner,
     settings: ScanSettings,
-    paths: Container[Path] | None,
+    paths: Container[PropertyPath] | None,
 ) -> Iterator[Difference]:
     """Yield the requested differences, except for removals. Each has the value to write as `expected`."""
     for difference, finding in zip(result.differences, result.findings, strict=True):

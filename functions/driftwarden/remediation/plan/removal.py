@@ -24,7 +24,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import ABSENT, Path, StackState
+from driftwarden.core.model import ABSENT, PropertyPath, StackState
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.model.hashes import compute_live_hash
@@ -56,10 +56,10 @@ class ResolvedRemoval:
     """A planned removal with its risks, and its unredacted corrections by printed path. Never stored."""
 
     removal: RemovableResource
-    corrections: Mapping[Path, ValueRemoval | ValueReplacement] = field(repr=False)
+    corrections: Mapping[PropertyPath, ValueRemoval | ValueReplacement] = field(repr=False)
     risks: Sequence[PlanRisk]
 
-    def apply(self, desired: DesiredProperties, paths: Iterable[Path]) -> DesiredProperties:
+    def apply(self, desired: DesiredProperties, paths: Iterable[PropertyPath]) -> DesiredProperties:
         """Return a copy of `desired` without the undeclared values at `paths`."""
         return apply_corrections(desired, [self.corrections[path] for path in paths])
 
@@ -75,7 +75,7 @@ def plan_removal(
 
     A value that the resource's `step` already shows as a dependent change is not listed again.
     """
-    shown: list[Path] = []
+    shown: list[PropertyPath] = []
     if step:
         shown = [parse_path(item.path) for change in step.changes for item in change.dependents]
     differences = [item for item in _iter_undeclared(result, scanner) if not is_within(item.path, shown)]
@@ -133,7 +133,7 @@ class _RemovalPlanner:
         self.correction_planner = CorrectionPlanner(result, baseline, scanner.context, runner)
 
     def plan(self, differences: Sequence[Difference], checks: ResourceChecks) -> ResolvedRemoval:
-        attempts: dict[Path, RemovalAttempt] = {
+        attempts: dict[PropertyPath, RemovalAttempt] = {
             item.printed_path: self._plan_value(item, checks) for item in differences
         }
         corrections = {path: attempt.correction for path, attempt in attempts.items() if attempt.correction}

@@ -15,7 +15,7 @@ from driftwarden.compare.owners.controllers import apply_controllers
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, ResourceResult
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Outcome, Path, Properties
+from driftwarden.core.model import Outcome, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.remediation.model.hashes import compute_live_hash
@@ -299,7 +299,9 @@ def _build_draft(
     return _UpdateDraft(desired=desired, blockers=blockers, paths_without_baseline=without_baseline)
 
 
-def _list_suppressed_paths(result: ResourceScanResult, selected: Sequence[Difference]) -> frozenset[Path]:
+def _list_suppressed_paths(
+    result: ResourceScanResult, selected: Sequence[Difference]
+) -> frozenset[PropertyPath]:
     """Return the paths that stay as they are.
 
     An inline policy has one copy per target, such as a role. Only suppressions in the selected copies count.

@@ -18,7 +18,7 @@ from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateError, log_internal_error
-from driftwarden.core.model import ABSENT, LiveResource, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, LiveResource, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.schema import get_schema
@@ -28,7 +28,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 
 log = logging.getLogger(__name__)
 
-_Origin: TypeAlias = tuple[ResourceState, Path]
+_Origin: TypeAlias = tuple[ResourceState, PropertyPath]
 """A declaration from which a written value comes."""
 _REFUSAL: Final = (
     "this would grant access that may never have been deployed: {}; to apply it, deploy a change to it"
@@ -97,7 +97,7 @@ def _iter_attribute_origins(
                     yield other, (name,)
 
 
-def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, live: Any) -> bool:
+def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: PropertyPath, live: Any) -> bool:
     """Search the resource's versions, newest first, for its creation or for an update of the value.
 
     A version is the properties in one stack event, or ABSENT for the time before CloudFormation created the
@@ -126,13 +126,13 @@ def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, l
     return False
 
 
-def _shows_value(version: Any, path: Path) -> TypeGuard[Properties]:
+def _shows_value(version: Any, path: PropertyPath) -> TypeGuard[Properties]:
     """Return whether an event has all of a property. A hidden part may equal any other value."""
     return isinstance(version, Mapping) and not has_masked(version.get(str(path[0])))
 
 
 def _is_changed(
-    scanner: ResourceScanner, record: ResourceState, path: Path, before: Properties, after: Properties
+    scanner: ResourceScanner, record: ResourceState, path: PropertyPath, before: Properties, after: Properties
 ) -> bool:
     """Return whether the value at a path differs in more than its description or its spelling."""
     old = _clear_description(get_element(record.resource_type, before, path))

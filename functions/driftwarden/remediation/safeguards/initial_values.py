@@ -10,7 +10,7 @@ from typing import Any
 from driftwarden.compare.rules.elements import get_element, get_property, has_pairs
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.property_paths import get_value, iter_nodes, replace_value
 from driftwarden.scan.resource.result import ResourceScanResult
 
@@ -21,7 +21,7 @@ def is_initial(difference: Difference) -> bool:
     return is_undeclared and difference.expected is not ABSENT
 
 
-def find_initial_value(result: ResourceScanResult, path: Path) -> Any:
+def find_initial_value(result: ResourceScanResult, path: PropertyPath) -> Any:
     """Return the value at a path that AWS sets when it creates the resource, or ABSENT if it is not known."""
     record = result.record
     for length in range(len(path), 0, -1):

@@ -16,7 +16,7 @@ from driftwarden.compare.differ.autoscaling import get_autoscaled_paths, is_elem
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.permissions.write_permissions import uses_cloud_control
 from driftwarden.remediation.safeguards.declared_warnings import differs_at, find_refusals
@@ -76,7 +76,7 @@ def _find_unreadable(
     return blockers
 
 
-def _may_replace(record: ResourceState, name: str, path: Path) -> bool:
+def _may_replace(record: ResourceState, name: str, path: PropertyPath) -> bool:
     """Return whether writing the property `name` may overwrite the value at `path`."""
     if path[0] == name or uses_cloud_control(record, name):
         return True

@@ -10,7 +10,7 @@ from typing import TypeAlias
 
 from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import overlaps
 from driftwarden.remediation.model.items import ItemKey, PlanItem
 from driftwarden.remediation.model.plan import RefusedResource
@@ -38,7 +38,7 @@ class PutBackTracker:
         """Return whether an item is a removal that waits for no put-back."""
         return self.dependencies.get(item) == []
 
-    def record(self, logical_id: str, status: RevertStatus, remaining: Collection[Path]) -> None:
+    def record(self, logical_id: str, status: RevertStatus, remaining: Collection[PropertyPath]) -> None:
         """Record a resource's result. A put-back has succeeded only if a read confirmed it.
 
         `remaining` has the paths that still differ. If a failed result has none, all its put-backs failed.
@@ -50,7 +50,7 @@ class PutBackTracker:
                 if name == logical_id and (not remaining or overlaps(path, remaining)):
                     self._failed.add(ItemKey(name, path))
 
-    def find_blocked(self, logical_id: str) -> dict[Path, str]:
+    def find_blocked(self, logical_id: str) -> dict[PropertyPath, str]:
         """Return a reason, by printed path, for each removal of a resource whose put-back has failed."""
         reasons = {}
         for (name, path), put_backs in self.dependencies.items():

@@ -23,7 +23,7 @@ from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_property
 from driftwarden.compare.severity.policies import extract_statements
 from driftwarden.compare.severity.policy_scope import find_uncovered
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.remediation.model.items import ItemKey, PlanItem
 from driftwarden.resources.registry import find_parent_type, get_declaration
@@ -39,7 +39,7 @@ class _Change:
     """A plan item with its resource. The path is empty if the whole resource is put back."""
 
     record: ResourceState
-    path: Path
+    path: PropertyPath
     live: Any
     target: Any
 

@@ -19,7 +19,7 @@ from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import format_excerpt
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.remediation.safeguards.initial_values import find_initial_value, is_initial
 from driftwarden.remediation.safeguards.snapshot_limits import is_allowed_value, select_fields
@@ -95,7 +95,9 @@ def _may_write(result: ResourceScanResult, scanner: ResourceScanner, difference:
     return _is_within_limits(result, scanner, difference.path, target)
 
 
-def _is_within_limits(result: ResourceScanResult, scanner: ResourceScanner, path: Path, target: Any) -> bool:
+def _is_within_limits(
+    result: ResourceScanResult, scanner: ResourceScanner, path: PropertyPath, target: Any
+) -> bool:
     """Put `target` into a copy of its top-level property, and check the result against the template."""
     record = result.record
     name = str(path[0])

@@ -13,7 +13,7 @@ from typing import Any
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.write.desired import DesiredProperties
@@ -32,8 +32,8 @@ class Dependent:
         value: The new value, ABSENT, or UNKNOWN if AWS chooses it.
     """
 
-    path: Path
-    causes: tuple[Path, ...] = field(repr=False)
+    path: PropertyPath
+    causes: tuple[PropertyPath, ...] = field(repr=False)
     live: Any = field(repr=False)
     value: Any = field(repr=False)
     reason: str
@@ -74,7 +74,7 @@ class CompleteUpdate:
             return ""
         return format_unplanned(extra)
 
-    def list_caused_by(self, path: Path) -> list[Dependent]:
+    def list_caused_by(self, path: PropertyPath) -> list[Dependent]:
         """Return the dependent changes that the revert of one path causes."""
         return [dependent for dependent in self.dependents if overlaps(path, dependent.causes)]
 
@@ -100,8 +100,8 @@ def add_dependents(resource_type: str, desired: DesiredProperties, live: Propert
 
 
 def _find_causes(
-    dependency: Dependency, update: CompleteUpdate, reverted: list[Path], live: Properties
-) -> tuple[Path, ...]:
+    dependency: Dependency, update: CompleteUpdate, reverted: list[PropertyPath], live: Properties
+) -> tuple[PropertyPath, ...]:
     """Return the reverted paths that change a field in `dependency.on`, directly or through a dependent.
 
     A dependency that names no such field reacts to every change.
@@ -119,7 +119,11 @@ def _find_causes(
 
 
 def _add_dependent(
-    update: CompleteUpdate, dependency: Dependency, path: Path, causes: tuple[Path, ...], live: Properties
+    update: CompleteUpdate,
+    dependency: Dependency,
+    path: PropertyPath,
+    causes: tuple[PropertyPath, ...],
+    live: Properties,
 ) -> None:
     """Change one dependent field, unless an earlier dependency or the revert itself already sets it."""
     desired = update.desired
@@ -146,7 +150,7 @@ def _add_dependent(
         update.desired = replace(desired, values=values, drifted=desired.drifted | {str(path[0])})
 
 
-def _split(dotted: str) -> Path:
+def _split(dotted: str) -> PropertyPath:
     return tuple(dotted.split("."))
 
 

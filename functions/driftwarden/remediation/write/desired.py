@@ -22,7 +22,7 @@ from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, SecretText
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState, SecretText
 from driftwarden.remediation.write.element_matching import replace_masks_with_unknown
 from driftwarden.remediation.write.scope import limit_to_paths
 from driftwarden.remediation.write.value_merge import MergeNotes, ValueMerger
@@ -49,8 +49,8 @@ class DesiredProperties:
     drifted: frozenset[str] = frozenset()
     service_tags: list[str] = field(default_factory=list)
     possible_defaults: list[str] = field(default_factory=list)
-    unknown_paths: list[Path] = field(default_factory=list)
-    unrecoverable: list[Path] = field(default_factory=list)
+    unknown_paths: list[PropertyPath] = field(default_factory=list)
+    unrecoverable: list[PropertyPath] = field(default_factory=list)
     refused: dict[str, str] = field(default_factory=dict)
 
 
@@ -59,8 +59,8 @@ def build_desired(
     baseline: ResolvedBaseline,
     live: Properties,
     context: ComparisonContext,
-    paths: Collection[Path],
-    ignored: frozenset[Path] = frozenset(),
+    paths: Collection[PropertyPath],
+    ignored: frozenset[PropertyPath] = frozenset(),
     *,
     drop_extra_pairs: bool = False,
 ) -> DesiredProperties:
@@ -109,7 +109,7 @@ def add_expected_values(
     baseline: ResolvedBaseline,
     context: ComparisonContext,
     differences: Collection[Difference],
-    ignored: frozenset[Path],
+    ignored: frozenset[PropertyPath],
 ) -> None:
     """Also undo `differences`, whose expected values come from a snapshot. Updates `desired` in place."""
     # Make a baseline that has those values, and merge it like any other.
@@ -124,7 +124,7 @@ def add_expected_values(
     desired.refused |= added.refused
 
 
-def _find_refusal_reason(key: str, value: Any, live: Any, unrecoverable: Iterable[Path]) -> str:
+def _find_refusal_reason(key: str, value: Any, live: Any, unrecoverable: Iterable[PropertyPath]) -> str:
     """Return why a desired value must not be written, or ""."""
     missing = [format_path(path) for path in unrecoverable if path[0] == key]
     if missing:
@@ -157,7 +157,7 @@ class _BaselineMerger:
         record: ResourceState,
         baseline: ResolvedBaseline,
         context: ComparisonContext,
-        ignored: frozenset[Path],
+        ignored: frozenset[PropertyPath],
         *,
         drop_extra_pairs: bool,
     ) -> None:
@@ -168,7 +168,7 @@ class _BaselineMerger:
         self._ignored = ignored
         self._drop_extra_pairs = drop_extra_pairs
 
-    def merge_property(self, key: str, live_value: Any, paths: Collection[Path]) -> Any:
+    def merge_property(self, key: str, live_value: Any, paths: Collection[PropertyPath]) -> Any:
         """Return the live value of a top-level property, with the values at `paths` reverted."""
         # Tags have no defaults, so the template describes them as completely as a capture does.
         prop = self.differ.root.get_child(key)

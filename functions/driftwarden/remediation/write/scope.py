@@ -26,7 +26,7 @@ from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, is_within, overlaps
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.settings import ScanSettings
@@ -56,7 +56,7 @@ def is_requested(finding: Finding, settings: ScanSettings) -> bool:
 
 
 def limit_to_paths(
-    resource_type: str, live: Properties, desired: Properties, paths: Collection[Path]
+    resource_type: str, live: Properties, desired: Properties, paths: Collection[PropertyPath]
 ) -> Properties:
     """Return the live properties, with only the values and elements at `paths` taken from `desired`."""
     # A path that names an element, such as one tag, is replaced within its collection. Any other is copied
@@ -76,7 +76,7 @@ def limit_to_paths(
     return limited
 
 
-def _limit_value(live: Any, desired: Any, path: Path, selected: Collection[Path]) -> Any:
+def _limit_value(live: Any, desired: Any, path: PropertyPath, selected: Collection[PropertyPath]) -> Any:
     """Return `desired` at and below the selected paths, and `live` everywhere else."""
     if desired is live or is_within(path, selected):
         return desired
@@ -89,13 +89,13 @@ def _limit_value(live: Any, desired: Any, path: Path, selected: Collection[Path]
     return {key: value for key, value in members.items() if value is not ABSENT}
 
 
-def list_written_paths(record: ResourceState, live: Properties, desired: Properties) -> list[Path]:
+def list_written_paths(record: ResourceState, live: Properties, desired: Properties) -> list[PropertyPath]:
     """Return the paths of the values and elements in which `desired` differs from `live`.
 
     No comparison rule is applied, so a rule that hides a difference cannot also hide a write.
     """
     alternates = get_type_rules(record.resource_type).alternate_names
-    paths: list[Path] = []
+    paths: list[PropertyPath] = []
     for key in {**live, **desired}:
         before = live.get(key, live.get(alternates.get(key, ""), ABSENT))
         after = unwrap_secrets(desired.get(key, ABSENT))
@@ -105,12 +105,14 @@ def list_written_paths(record: ResourceState, live: Properties, desired: Propert
     return paths
 
 
-def find_plan_mismatch(scanned: ResourceScanResult, desired: Properties, approved: Collection[Path]) -> str:
+def find_plan_mismatch(
+    scanned: ResourceScanResult, desired: Properties, approved: Collection[PropertyPath]
+) -> str:
     """Return why writing `desired` would not change exactly the `approved` (redacted) paths, or ""."""
     record = scanned.record
     live = scanned.live or {}
 
-    def describe(path: Path) -> str:
+    def describe(path: PropertyPath) -> str:
         value = get_element(record.resource_type, live, path)
         if value is ABSENT:
             value = get_element(record.resource_type, desired, path)
@@ -137,7 +139,7 @@ def find_side_effects(
     context: ComparisonContext,
     before: Properties,
     after: Properties,
-    written: Collection[Path],
+    written: Collection[PropertyPath],
 ) -> list[Difference]:
     """Return the unmasked differences between two reads, outside the `written` paths.
 

@@ -20,7 +20,7 @@ from driftwarden.compare.differ.objects import selects_other_variant
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
 from driftwarden.remediation.write.element_matching import LiveElementFinder, replace_masks_with_unknown
 from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.spec.siblings import list_or_empty
@@ -42,8 +42,8 @@ class MergeNotes:
 
     service_tags: list[str] = field(default_factory=list)
     possible_defaults: list[str] = field(default_factory=list)
-    unknown_paths: list[Path] = field(default_factory=list)
-    unrecoverable: list[Path] = field(default_factory=list)
+    unknown_paths: list[PropertyPath] = field(default_factory=list)
+    unrecoverable: list[PropertyPath] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -61,12 +61,12 @@ class ValueMerger:
     baseline: ResolvedBaseline
     differ: ResourceDiffer
     notes: MergeNotes
-    ignored: frozenset[Path]
+    ignored: frozenset[PropertyPath]
     has_capture: bool
     drop_extra_pairs: bool
     is_in_list: bool = False
 
-    def merge(self, prop: PropertyContext, expected: Any, actual: Any, path: Path) -> Any:
+    def merge(self, prop: PropertyContext, expected: Any, actual: Any, path: PropertyPath) -> Any:
         """Return the value to write.
 
         The live value, `actual`, stays if the path is ignored, the expected value is unknown, or both are
@@ -100,7 +100,7 @@ class ValueMerger:
             return False
         return self.differ.is_equivalent(prop, replace_masks_with_unknown(expected), actual)
 
-    def _keep_live_value(self, actual: Any, path: Path) -> Any:
+    def _keep_live_value(self, actual: Any, path: PropertyPath) -> Any:
         """Record that the baseline has no usable value at `path`, and return the live one."""
         if actual is ABSENT:
             self.notes.unrecoverable.append(path)
@@ -109,7 +109,7 @@ class ValueMerger:
         return actual
 
     def _merge_map(
-        self, prop: PropertyContext, expected: Mapping[str, Any], actual: Any, path: Path
+        self, prop: PropertyContext, expected: Mapping[str, Any], actual: Any, path: PropertyPath
     ) -> dict[str, Any]:
         live: Mapping[str, Any] = {}
         if isinstance(actual, Mapping) and not selects_other_variant(expected, actual):
@@ -131,7 +131,7 @@ class ValueMerger:
         return merged
 
     def _merge_extra_key(
-        self, prop: PropertyContext, expected: Mapping[str, Any], name: str, value: Any, path: Path
+        self, prop: PropertyContext, expected: Mapping[str, Any], name: str, value: Any, path: PropertyPath
     ) -> Any:
         """Return the value for a key that only the live map has, or ABSENT to remove it."""
         if _may_have_service_tags(prop) and is_aws_managed_tag(name, self.record):
@@ -152,7 +152,7 @@ class ValueMerger:
             return key
         return name
 
-    def _merge_from_template(self, prop: PropertyContext, actual: Any, path: Path) -> Any:
+    def _merge_from_template(self, prop: PropertyContext, actual: Any, path: PropertyPath) -> Any:
         """Use the template's value for a field that was not captured. Return ABSENT if there is none."""
         if not self.has_capture:
             return ABSENT
@@ -172,7 +172,9 @@ class ValueMerger:
             return False
         return not prop.has_exact_types and not is_policy(expected)
 
-    def _merge_list(self, prop: PropertyContext, expected: list[Any], actual: Any, path: Path) -> list[Any]:
+    def _merge_list(
+        self, prop: PropertyContext, expected: list[Any], actual: Any, path: PropertyPath
+    ) -> list[Any]:
         live = list_or_empty(actual)
         finder = LiveElementFinder(prop, expected, live)
         merged = []

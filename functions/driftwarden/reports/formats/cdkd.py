@@ -23,7 +23,7 @@ from driftwarden.core.findings import (
     SuppressionKind,
 )
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Outcome, Path, SeverityLevel, SourceKind
+from driftwarden.core.model import Outcome, PropertyPath, SeverityLevel, SourceKind
 from driftwarden.core.redacted import get_parent_path
 from driftwarden.reports.display import (
     get_identifiers,
@@ -84,7 +84,7 @@ def _rank_severity_entry(entry: dict[str, Any]) -> tuple[int, int]:
     return 1, SeverityLevel(entry["potentialSeverity"]).rank
 
 
-def format_cdkd_path(path: Path) -> str:
+def format_cdkd_path(path: PropertyPath) -> str:
     """Format a path as cdkd does, without quoting keys that contain dots."""
     text = ""
     for step in path:
@@ -192,7 +192,7 @@ def _iter_outcomes(resource: ResourceResult, drifted: Sequence[Finding]) -> _Ent
 
 def _join_elements(resource: ResourceResult, findings: Iterable[Finding]) -> list[Finding]:
     """Replace the elements of each list by one finding that has the whole list and their highest severity."""
-    joined: dict[Path, Finding] = {}
+    joined: dict[PropertyPath, Finding] = {}
     for finding in findings:
         parent = get_parent_path(finding.path)
         whole = finding

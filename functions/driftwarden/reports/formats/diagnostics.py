@@ -15,7 +15,7 @@ import botocore
 
 from driftwarden.aws.failures import Failure, mask_error_code
 from driftwarden.core.findings import Finding, Gap, ResourceResult, StackReport
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.schema import get_schema
 from driftwarden.version import __version__
@@ -104,12 +104,12 @@ def _get_type_name(resource_type: str) -> str:
     return _OTHER_TYPE
 
 
-def _describe_location(resource_type: str, path: Path) -> str:
+def _describe_location(resource_type: str, path: PropertyPath) -> str:
     names = ".".join(_iter_schema_names(resource_type, path)) or _find_collection(resource_type, path)
     return f"{_get_type_name(resource_type)} {names or _NO_PATH}"
 
 
-def _find_collection(resource_type: str, path: Path) -> str:
+def _find_collection(resource_type: str, path: PropertyPath) -> str:
     """Return our name for the additions at a path, such as `Subscriptions`, or ""."""
     parent = find_parent_type(resource_type)
     if parent is None:
@@ -117,7 +117,7 @@ def _find_collection(resource_type: str, path: Path) -> str:
     return next((item.name for item in parent.children if path[:1] == (item.name,)), "")
 
 
-def _iter_schema_names(resource_type: str, path: Path) -> Iterator[str]:
+def _iter_schema_names(resource_type: str, path: PropertyPath) -> Iterator[str]:
     """Yield the parts of a path until one is no property of the schema, such as a map's key or a list's."""
     schema = get_schema(resource_type)
     if schema is None:

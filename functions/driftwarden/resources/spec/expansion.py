@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.model import Path, Properties, ResourceState
+from driftwarden.core.model import Properties, PropertyPath, ResourceState
 from driftwarden.resources.spec.controllers import Controller
 from driftwarden.resources.spec.siblings import SiblingLookup
 
@@ -36,7 +36,7 @@ class ExpansionInput(Protocol):
     def read_document(self) -> Mapping[str, Any]:
         """Return the inline or S3 document, parsed as JSON or YAML. Raises ValueUnavailable."""
 
-    def add_gap(self, path: Path, reason: str) -> None:
+    def add_gap(self, path: PropertyPath, reason: str) -> None:
         """Report a part as not compared. A gap at the name of a child collection skips its additions."""
 
 
@@ -61,7 +61,7 @@ class DefinedChildren:
     read: Callable[[ChildRead, Properties], Properties]
     advice: str
     controlled_by: Controller | None = None
-    get_lasting_id: Callable[[Properties, Path], str] | None = None
+    get_lasting_id: Callable[[Properties, PropertyPath], str] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -30,7 +30,7 @@ from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import ABSENT, Acceptance, Path
+from driftwarden.core.model import ABSENT, Acceptance, PropertyPath
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import iter_nodes, overlaps
 from driftwarden.core.redacted import get_parent_path
@@ -159,7 +159,7 @@ class AcceptanceMatcher:
         # also tell the live value from the expected one.
         return is_same(accepted, live) and not is_same(_normalize(finding.expected), live)
 
-    def _matches_child(self, accepted: Any, live: Any, path: Path) -> bool:
+    def _matches_child(self, accepted: Any, live: Any, path: PropertyPath) -> bool:
         """Compare an addition. If its details may be unread, missing fields count as unchanged."""
         addition = self._result.get_addition(path)
         if addition and isinstance(accepted, dict):

@@ -35,7 +35,7 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import (
     NotComparedCause,
     Outcome,
-    Path,
+    PropertyPath,
     ResourceState,
     Severity,
     StackId,
@@ -211,7 +211,7 @@ def apply_selection(only: ResourceSelector, logical_id: str, difference: Differe
 
 def _assign_printed_paths(result: ResourceScanResult) -> Iterator[Difference]:
     """Set each difference's redacted path. Paths that redaction makes equal are numbered."""
-    taken: dict[Path, set[str]] = {}
+    taken: dict[PropertyPath, set[str]] = {}
     for difference in result.differences:
         path = result.mask_path(difference)
         if path and isinstance(path[-1], str):

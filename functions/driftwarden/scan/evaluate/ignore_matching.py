@@ -21,7 +21,7 @@ from typing import Any
 
 from driftwarden.core.findings import Finding, Suppression
 from driftwarden.core.formatting.paths import Wildcard, format_path, matches_path, matches_segment
-from driftwarden.core.model import Path, SeverityLevel
+from driftwarden.core.model import PropertyPath, SeverityLevel
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_scalars
 from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
@@ -63,7 +63,7 @@ class IgnoreMatcher:
     def _match_parts(
         self,
         finding: Finding,
-        path: Path,
+        path: PropertyPath,
         parts: Sequence[ChangedPart],
         rules: Sequence[IgnoreRule],
         level: SeverityLevel,
@@ -81,7 +81,7 @@ class IgnoreMatcher:
     def _match_part(
         self,
         finding: Finding,
-        parent: Path,
+        parent: PropertyPath,
         part: ChangedPart,
         rules: Sequence[IgnoreRule],
         level: SeverityLevel,

@@ -10,7 +10,7 @@ from driftwarden.compare.rules.elements import get_property, has_ordered_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import matches_path
-from driftwarden.core.model import ABSENT, Path, Severity
+from driftwarden.core.model import ABSENT, PropertyPath, Severity
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.rules.ignore_rules import FileRule, SeverityRule
 from driftwarden.scan.evaluate.rule_conditions import meets_conditions
@@ -42,9 +42,9 @@ class RuleCandidate:
         return None
 
     @cached_property
-    def _paths(self) -> list[Path]:
+    def _paths(self) -> list[PropertyPath]:
         """The finding's path. A rule can also name an element of an ordered list by its text or position."""
-        paths: list[Path] = [self.difference.printed_path]
+        paths: list[PropertyPath] = [self.difference.printed_path]
         whole = self._ordered_list
         if whole is None:
             return paths

@@ -20,7 +20,7 @@ from driftwarden.compare.rules.elements import (
 from driftwarden.compare.severity.values import LABELS
 from driftwarden.core.formatting.names import find_similar
 from driftwarden.core.formatting.paths import format_path, matches_segment
-from driftwarden.core.model import Path, ResourceState, Severity, SeverityLevel
+from driftwarden.core.model import PropertyPath, ResourceState, Severity, SeverityLevel
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.resources.registry import find_parent_type, get_declaration, list_watched_names
@@ -83,7 +83,7 @@ def rate_rule(rule: FileRule, rules: Iterable[FileRule]) -> SeverityLevel:
     return worst
 
 
-def _find_worst_built_in_level(path: Path, rule_id: str) -> SeverityLevel:
+def _find_worst_built_in_level(path: PropertyPath, rule_id: str) -> SeverityLevel:
     """Assume critical, unless the built-in rule has lower levels or the path is in one of the LABELS."""
     worst = SeverityLevel.CRITICAL
     if rule_id in list_rule_ids() and rule_id != _ADDED_CHILD_RULE:
@@ -123,7 +123,7 @@ def list_coded_severities() -> list[Severity]:
     return list(dict.fromkeys(severities))
 
 
-def _find_element_problem(type_name: str, path: Path) -> str:
+def _find_element_problem(type_name: str, path: PropertyPath) -> str:
     """Explain a path such as `Tags[0]` or `Tags.app.example.com` that selects no element, or return ""."""
     prop = get_property(type_name, path[:1])
     if path[1:] and has_unordered_elements(prop) and isinstance(path[1], int):

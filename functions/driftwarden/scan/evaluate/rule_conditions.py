@@ -16,14 +16,14 @@ from driftwarden.compare.differ.list_order import ignores_order
 from driftwarden.compare.owners.child_definitions import ORDERED_FIELD
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.findings import Finding, Kind
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.pairing import match_in_any_order
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.rules.value_patterns import iter_matches, matches_scalar
 
 
-def meets_conditions(rule: FileRule, finding: Finding, live: Any, inner_path: Path = ()) -> bool:
+def meets_conditions(rule: FileRule, finding: Finding, live: Any, inner_path: PropertyPath = ()) -> bool:
     """Return whether a live value meets all conditions. A `*` in a field's path means every element.
 
     Args:

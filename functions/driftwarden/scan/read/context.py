@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any
 
 from driftwarden.core.errors import ReadError
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.responses import PhysicalId, get_path
 from driftwarden.resources.spec.types import ResourceType
@@ -65,11 +65,11 @@ class ReadContext:
         self.responses: dict[str, Any] = {}
         self.child_responses: dict[str, Any] = {}
         self.prefetch_cache: PrefetchCache | None = None
-        self.unmodeled_paths: set[Path] = set()
+        self.unmodeled_paths: set[PropertyPath] = set()
         self.policy_copies: Mapping[str, Any] = {}
         self.skipped_targets: frozenset[str] = frozenset()
         self.allows_partial_read = False
-        self.failures: dict[Path, ReadError] = {}
+        self.failures: dict[PropertyPath, ReadError] = {}
         self.pending_values: Mapping[str, Any] = {}
         self.is_changing = False
         self.optional_failures: dict[str, ReadError] = {}

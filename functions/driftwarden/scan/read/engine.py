@@ -20,8 +20,8 @@ from driftwarden.core.model import (
     UNKNOWN,
     DeletedResource,
     LiveResource,
-    Path,
     Properties,
+    PropertyPath,
     ReadFailure,
     ReadResult,
     UnsupportedResource,
@@ -127,9 +127,9 @@ def _convert_responses(spec: ResourceType, context: ReadContext) -> dict[str, An
 
 def _find_response_errors(
     spec: ResourceType, context: ReadContext, properties: Properties
-) -> dict[Path, ReadError]:
+) -> dict[PropertyPath, ReadError]:
     """Return the error for each value that the main response lacks, and whose `error_field` it has."""
-    errors: dict[Path, ReadError] = {}
+    errors: dict[PropertyPath, ReadError] = {}
     for dotted_path, prop in spec.properties.items():
         field = prop.error_field
         if field is None or not context.get(field.path, None) or (field.when and not field.when(context)):

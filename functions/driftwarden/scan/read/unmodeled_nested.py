@@ -17,7 +17,7 @@ from typing import Any, Final
 from botocore.model import ListShape, MapShape, StructureShape
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.pairing import LIKELY_CANDIDATES, ListIndex
 from driftwarden.resources.spec.converters import recase_keys
 from driftwarden.resources.spec.responses import get_path
@@ -46,7 +46,7 @@ def fill_unmodeled_fields(
     return live
 
 
-def _fill(context: ReadContext, expected: Any, live: Any, path: Path) -> Any:
+def _fill(context: ReadContext, expected: Any, live: Any, path: PropertyPath) -> Any:
     """Return `live` with the expected value wherever it looks unset only because botocore drops it."""
     if expected == live or expected in (None, "", [], {}):
         return live
@@ -93,7 +93,7 @@ class OfflineContext(ReadContext):
         raise LookupError(operation)
 
 
-def _is_unmodeled(context: ReadContext, expected: Any, path: Path) -> bool:
+def _is_unmodeled(context: ReadContext, expected: Any, path: PropertyPath) -> bool:
     """Return whether the expected value appears once the responses have the field that the model lacks."""
     if not (isinstance(path[-1], str) and path[-1].isalnum()):
         return False  # A list index, or a map key such as `my-tag`, is no field of a model.
@@ -104,7 +104,7 @@ def _is_unmodeled(context: ReadContext, expected: Any, path: Path) -> bool:
     return bool(get_path(value, ".".join(map(str, path[1:]))) == expected)
 
 
-def read_with_field(context: ReadContext, path: Path, expected: Any, *, everywhere: bool) -> Any:
+def read_with_field(context: ReadContext, path: PropertyPath, expected: Any, *, everywhere: bool) -> Any:
     """Convert a property again, from copies of the responses to which one field was added.
 
     Args:

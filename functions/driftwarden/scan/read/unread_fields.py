@@ -19,7 +19,7 @@ from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.blocks import is_deeply_empty
 from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.core.findings import Gap
-from driftwarden.core.model import UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.model import UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_property
 from driftwarden.scan.read.unmodeled import is_omitted_by_aws
@@ -48,7 +48,7 @@ class _CapturePruner:
         self._context = context
         self._live = live
 
-    def prune(self, prop: PropertyContext, value: Any, path: Path) -> Any:
+    def prune(self, prop: PropertyContext, value: Any, path: PropertyPath) -> Any:
         """Return the captured value at `path` without its unread fields."""
         if isinstance(value, list):
             return [self.prune(prop.element, item, (*path, index)) for index, item in enumerate(value)]
@@ -72,7 +72,7 @@ class _CapturePruner:
         return kept
 
 
-def _is_missed_by_reader(context: ReadContext, prop: PropertyContext, path: Path, value: Any) -> bool:
+def _is_missed_by_reader(context: ReadContext, prop: PropertyContext, path: PropertyPath, value: Any) -> bool:
     """Return True if our reader explains why a captured field is missing, and False if it was removed."""
     is_listed_as_unsupported = prop.is_unread
     if is_listed_as_unsupported:
@@ -85,7 +85,9 @@ def _is_missed_by_reader(context: ReadContext, prop: PropertyContext, path: Path
     return _is_still_in_responses(context, path, value)
 
 
-def _is_dropped_by_reader(context: ReadContext, prop: PropertyContext, path: Path, value: Any) -> bool:
+def _is_dropped_by_reader(
+    context: ReadContext, prop: PropertyContext, path: PropertyPath, value: Any
+) -> bool:
     """Return whether the reader would leave out a field even if AWS returned it.
 
     To find out, add the field to the stored responses and convert them again.
@@ -103,7 +105,7 @@ def _is_dropped_by_reader(context: ReadContext, prop: PropertyContext, path: Pat
         return False  # The conversion needs another request or type of value, so the difference stands.
 
 
-def _is_still_in_responses(context: ReadContext, path: Path, value: Any) -> bool:
+def _is_still_in_responses(context: ReadContext, path: PropertyPath, value: Any) -> bool:
     """Return whether AWS returned the captured value, and the reader skipped it.
 
     Some fields are read only if the template declares them, or only without a capture. So convert the stored
@@ -123,7 +125,7 @@ def _is_still_in_responses(context: ReadContext, path: Path, value: Any) -> bool
         return False  # The conversion needs another request or type of value, so the difference stands.
 
 
-def _iter_values(root: Any, path: Path) -> Iterator[Any]:
+def _iter_values(root: Any, path: PropertyPath) -> Iterator[Any]:
     """Yield the values at a path, for any list index and any case of a field's name."""
     if not path:
         yield root

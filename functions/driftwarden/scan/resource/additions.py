@@ -14,7 +14,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError
 from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.secrets import ResolvedBaseline
@@ -58,14 +58,14 @@ class ScannedChildren:
 
     read: ChildReadContext
     baseline: ResolvedBaseline
-    additions: dict[Path, Addition] = field(default_factory=dict)
+    additions: dict[PropertyPath, Addition] = field(default_factory=dict)
     declared: dict[str, list[Any]] = field(default_factory=dict)
     foreign: list[Difference] = field(default_factory=list)
     failures: dict[str, ReadError] = field(default_factory=dict)
     gaps: list[Gap] = field(default_factory=list)
     abridged: set[str] = field(default_factory=set)
 
-    def read_definition(self, collection: ChildCollection, path: Path) -> Any:
+    def read_definition(self, collection: ChildCollection, path: PropertyPath) -> Any:
         """Return the definition of the child at `path`, whoever declares it, or ABSENT. Raises ReadError."""
         children_by_path = dict(self.assign_paths(collection, self.read.list_children(collection)))
         child = children_by_path.get(path)
@@ -77,7 +77,7 @@ class ScannedChildren:
 
     def assign_paths(
         self, collection: ChildCollection, children: Sequence[Child]
-    ) -> Iterator[tuple[Path, Child]]:
+    ) -> Iterator[tuple[PropertyPath, Child]]:
         """Yield each child with its redacted path. Equal identities are numbered."""
         seen: Counter[str] = Counter()
         for child in sorted(children, key=lambda child: (collection.identify(child), repr(child))):

@@ -37,7 +37,14 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError, log_internal_error
 from driftwarden.core.findings import Gap, GapCause, Kind, ResourceResult, Suppression, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.model import ForeignResource, NotComparedCause, Outcome, Path, ResourceState, Severity
+from driftwarden.core.model import (
+    ForeignResource,
+    NotComparedCause,
+    Outcome,
+    PropertyPath,
+    ResourceState,
+    Severity,
+)
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.spec.children import Child, ChildCollection, ParentType
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
@@ -126,10 +133,12 @@ def scan_children(
     )
 
 
-def _find_duplicates(children: ScannedChildren, collections: Sequence[ChildCollection]) -> frozenset[Path]:
+def _find_duplicates(
+    children: ScannedChildren, collections: Sequence[ChildCollection]
+) -> frozenset[PropertyPath]:
     """Return the parent's inline lists that lack no expected element, so differ only by additions."""
     expected = {**children.read.properties, **children.baseline.values}
-    duplicates: set[Path] = set()
+    duplicates: set[PropertyPath] = set()
     for collection in collections:
         name = collection.inline_list
         if not name:
@@ -273,7 +282,7 @@ class _CollectionScan:
 
     def _build_addition(
         self,
-        path: Path,
+        path: PropertyPath,
         child: Child,
         described: Child | None,
         declaration: _PossibleDeclaration,

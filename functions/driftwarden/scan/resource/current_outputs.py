@@ -21,7 +21,7 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.coverage import is_editable
 from driftwarden.compare.split import find_differences
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.model import ABSENT, CurrentOutputs, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, CurrentOutputs, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import (
     get_value,
     is_within,
@@ -74,12 +74,14 @@ def confirm_outputs(
     return _insert_outputs(record, outputs, {path for path in candidates if not overlaps(path, rejected)})
 
 
-def _truncate_at_list(path: Path) -> Path:
+def _truncate_at_list(path: PropertyPath) -> PropertyPath:
     """AWS can reorder a list, so it is confirmed as a whole."""
     return tuple(takewhile(lambda step: isinstance(step, str), path))
 
 
-def _insert_outputs(record: ResourceState, outputs: CurrentOutputs, paths: set[Path]) -> ResourceState:
+def _insert_outputs(
+    record: ResourceState, outputs: CurrentOutputs, paths: set[PropertyPath]
+) -> ResourceState:
     """Return the record with the outputs' values in place of the unknown values within `paths`."""
     for path in paths:
         inserted = [known for known in outputs.paths if is_within(known, [path])]
@@ -91,7 +93,7 @@ def _insert_outputs(record: ResourceState, outputs: CurrentOutputs, paths: set[P
     return record
 
 
-def _was_read(record: ResourceState, outputs: CurrentOutputs, path: Path, live: Properties) -> bool:
+def _was_read(record: ResourceState, outputs: CurrentOutputs, path: PropertyPath, live: Properties) -> bool:
     """Return whether the read shows the value. A write-only one never differs, but a revert would send it."""
     if path[0] in outputs.locators and not is_editable(record.resource_type, path):
         return True  # The read found the resource by this value, which cannot have changed since.

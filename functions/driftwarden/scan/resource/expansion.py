@@ -18,7 +18,7 @@ from typing import Any, TypeAlias
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.findings import Gap
-from driftwarden.core.model import Path, Properties, ResourceState, UnknownValue
+from driftwarden.core.model import Properties, PropertyPath, ResourceState, UnknownValue
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX, format_unknown, has_unknown, is_hidden
 from driftwarden.resources.registry import get_declaration
@@ -79,7 +79,7 @@ class _Expander:
         self._download = download
         self._unknown = [value for value in record.unknown_values if value.path[0] in expansion.inputs]
 
-    def add_gap(self, path: Path, reason: str) -> None:
+    def add_gap(self, path: PropertyPath, reason: str) -> None:
         self.gaps.append(Gap(path=path, reason=reason))
 
     def read_text(self) -> str:
@@ -167,7 +167,7 @@ class _Expander:
         undeclared = (name for name in expansion.targets if name not in self.record.properties)
         return dict.fromkeys(undeclared, format_unknown(cause))
 
-    def _explain(self, path: Path, text: str) -> UnknownValue:
+    def _explain(self, path: PropertyPath, text: str) -> UnknownValue:
         """Return the template's unknown value that `text` comes from, or else the reason in its token."""
         token = text[text.index(UNKNOWN_PREFIX) :].partition("}}")[0]
         for value in self.record.unknown_values:

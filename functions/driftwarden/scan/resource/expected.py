@@ -34,7 +34,7 @@ from driftwarden.compare.three_way import find_contradictions
 from driftwarden.compare.unsafe import add_unsafe_values
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import (
     get_value,
     is_within,
@@ -60,7 +60,7 @@ class ExpectedState:
 
     record: ResourceState
     baseline: ResolvedBaseline
-    unchanged: Mapping[Path, Kind] = field(default_factory=dict, repr=False)
+    unchanged: Mapping[PropertyPath, Kind] = field(default_factory=dict, repr=False)
 
     def compare(
         self, live: Properties, context: ComparisonContext, decisions: list[PathDecision] | None = None
@@ -120,7 +120,7 @@ class ExpectedStateBuilder:
     live: Properties = field(repr=False)
     context: ComparisonContext
     resolve: Callable[[ResourceState], ResolvedBaseline]
-    accepted: Sequence[Path] = ()
+    accepted: Sequence[PropertyPath] = ()
     """The paths at which the capture overrides the template (see `find_accepted_captures`)."""
 
     def build(self, record: ResourceState, baseline: ResolvedBaseline) -> ExpectedState:
@@ -184,8 +184,8 @@ class ExpectedStateBuilder:
         return self._expect(replace(record, properties=properties))
 
     def _find_unchanged(
-        self, expected: ExpectedState, drift: Sequence[Difference], attachments: Sequence[Path]
-    ) -> Iterator[tuple[Path, Kind]]:
+        self, expected: ExpectedState, drift: Sequence[Difference], attachments: Sequence[PropertyPath]
+    ) -> Iterator[tuple[PropertyPath, Kind]]:
         """Yield the differences that `drift`, the comparison with the capture, does not show."""
         for difference in self._compare(expected):
             path = difference.path
@@ -196,7 +196,7 @@ class ExpectedStateBuilder:
             else:
                 yield path, Kind.TEMPLATE_MISMATCH
 
-    def _locate(self, record: ResourceState, paths: list[Path]) -> list[Path]:
+    def _locate(self, record: ResourceState, paths: list[PropertyPath]) -> list[PropertyPath]:
         """Shorten the paths to ones that exist in the template and the capture, and keep the outermost."""
         if not paths:
             return []
@@ -217,7 +217,7 @@ def _replace_mask_with_unknown(leaf: object) -> object:
     return leaf
 
 
-def _substitute(record: ResourceState, paths: list[Path]) -> ResourceState:
+def _substitute(record: ResourceState, paths: list[PropertyPath]) -> ResourceState:
     """Return the record with the template's values in place of the captured ones."""
     capture = record.baseline
     template = align_template(record, record.properties, capture)

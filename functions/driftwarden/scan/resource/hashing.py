@@ -19,7 +19,7 @@ from typing import Any, Final, TypeAlias
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.secrets import ResolvedBaseline, mask_value
 from driftwarden.secrets.output.declaration_hashes import hash_value
@@ -64,7 +64,7 @@ class ValueEncoder:
             if mask_path(Difference(path=(name,)), self.baseline, self.record) == (name,)
         }
 
-    def encode_value(self, path: Path, value: Any) -> Any:
+    def encode_value(self, path: PropertyPath, value: Any) -> Any:
         """Hash each leaf that a report would mask. Without a key it becomes the mask, as UNKNOWN does."""
         if value is ABSENT:
             return value
@@ -107,14 +107,14 @@ class ValueEncoder:
             return list(map(self._keep_keyed, encoded, value, stored))
         return encoded
 
-    def hash_without_secrets(self, path: Path, value: Any) -> str:
+    def hash_without_secrets(self, path: PropertyPath, value: Any) -> str:
         """Return a hash of a value without its secrets."""
         if value is ABSENT:
             value = None
         masked = to_json_value(mask_value(path, value, self.baseline, self.record))
         return hash_value(strip_fingerprints(json.dumps(masked, sort_keys=True)))
 
-    def is_secret(self, path: Path, value: Any) -> bool:
+    def is_secret(self, path: PropertyPath, value: Any) -> bool:
         """Return whether a report would mask any part of a live value."""
         masked = mask_value(path, value, self.baseline, self.record)
         return bool(to_json_value(masked) != to_json_value(value))

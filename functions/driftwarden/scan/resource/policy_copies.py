@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.policy_copies import DOCUMENT, get_target, is_in_document
 from driftwarden.scan.resource.result import ResourceScanResult
 
@@ -51,7 +51,7 @@ def _list_equal_copies(result: ResourceScanResult) -> list[str]:
     return [target for target, copy in result.copies.items() if copy.live and copy.live[DOCUMENT] == document]
 
 
-def find_target(result: ResourceScanResult, path: Path) -> str:
+def find_target(result: ResourceScanResult, path: PropertyPath) -> str:
     """Return the target of an earlier finding from its redacted path."""
     if not is_in_document(path):
         return NO_TARGET

@@ -14,7 +14,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.faults import Fault
 from driftwarden.core.findings import Finding, ResourceResult
-from driftwarden.core.model import NotComparedCause, Outcome, Path, Properties, ResourceState
+from driftwarden.core.model import NotComparedCause, Outcome, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.resources.registry import find_recreation, list_watched_names
@@ -70,13 +70,13 @@ class ResourceScanResult:
     children: ScannedChildren | None = field(default=None, repr=False)
     watched: WatchedValues | None = field(default=None, repr=False)
     copies: Mapping[str, ResourceScanResult] = field(default_factory=dict, repr=False)
-    duplicate_paths: frozenset[Path] = frozenset()
+    duplicate_paths: frozenset[PropertyPath] = frozenset()
     used_prefetch: bool = False
     code_hash: str | None = None
     code_check: CodeCheck | None = None
     is_failure_checked: bool = False
-    unsettled_paths: tuple[Path, ...] = field(default=(), repr=False)
-    outdated_paths: tuple[Path, ...] = field(default=(), repr=False)
+    unsettled_paths: tuple[PropertyPath, ...] = field(default=(), repr=False)
+    outdated_paths: tuple[PropertyPath, ...] = field(default=(), repr=False)
     decisions: tuple[PathDecision, ...] = field(default=(), repr=False)
     origins: tuple[PathDecision, ...] = field(default=(), repr=False)
     removal_blocker: str = ""
@@ -111,7 +111,7 @@ class ResourceScanResult:
             return replace(self, record=copy.record, resolved_baseline=copy.resolved_baseline, live=copy.live)
         return self
 
-    def get_addition(self, path: Path) -> Addition | None:
+    def get_addition(self, path: PropertyPath) -> Addition | None:
         """Return the undeclared child at a redacted path, if the scan found one there."""
         if self.children is None:
             return None

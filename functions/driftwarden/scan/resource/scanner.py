@@ -23,8 +23,8 @@ from driftwarden.core.model import (
     LiveResource,
     NotComparedCause,
     Outcome,
-    Path,
     Properties,
+    PropertyPath,
     ReadFailure,
     ResourceState,
     Severity,
@@ -108,7 +108,7 @@ class ResourceScanner:
     resolver: ReferenceResolver
     context: ComparisonContext
     policy: DriftPolicy
-    accepted_captures: Mapping[str, Sequence[Path]] = field(default_factory=dict)
+    accepted_captures: Mapping[str, Sequence[PropertyPath]] = field(default_factory=dict)
     removes_additions: bool = False
     records_decisions: bool = False
     allows_partial_reads: bool = False

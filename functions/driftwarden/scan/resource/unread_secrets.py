@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from driftwarden.compare.coverage import list_unneeded_paths
-from driftwarden.core.model import NotComparedCause, Path, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, PropertyPath, StackRef, StackState
 from driftwarden.core.property_paths import is_within, iter_strings
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import Redactor
@@ -25,7 +25,7 @@ UNREAD_SECRETS_WARNING: Final = (
 def record_read(result: ResourceScanResult, state: StackState, redactor: Redactor) -> None:
     """Note whether a read has shown a resource's NoEcho values to the redactor."""
     record = result.record
-    paths: list[Path] = []
+    paths: list[PropertyPath] = []
     for declaration in (record, *record.secret_versions):
         if declaration.no_echo_leaves:
             write_only = list_unneeded_paths(declaration, NOT_READ_YET)
@@ -36,7 +36,7 @@ def record_read(result: ResourceScanResult, state: StackState, redactor: Redacto
         mark_as_known(state.ref, record.logical_id, redactor)
 
 
-def _has_failed(result: ResourceScanResult, path: Path) -> bool:
+def _has_failed(result: ResourceScanResult, path: PropertyPath) -> bool:
     resource = result.resource
     if is_within(path, resource.withheld_paths):
         return False  # No scan may read it, so masking more would never end.

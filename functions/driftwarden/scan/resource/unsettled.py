@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.findings import Gap
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.by_path.aliases import get_aliases
@@ -21,7 +21,7 @@ UNSETTLED_REASON: Final = "a failed deploy may have changed it"
 _ADVICE: Final = "deploy again, or run `driftwarden drift` with --revert"
 
 
-def find_unsettled(record: ResourceState, path: Path) -> set[str]:
+def find_unsettled(record: ResourceState, path: PropertyPath) -> set[str]:
     """Return the unsettled properties that determine a path, such as `Code` for `CodeSha256`."""
     if not (record.unsettled and path):
         return set()
@@ -51,7 +51,7 @@ def exclude_unsettled(result: ResourceScanResult, *, strict: bool) -> ResourceSc
     return replace(result, differences=kept, resource=replace(result.resource, gaps=tuple(gaps)))
 
 
-def find_settled(result: ResourceScanResult, handled: Collection[Path]) -> set[str]:
+def find_settled(result: ResourceScanResult, handled: Collection[PropertyPath]) -> set[str]:
     """Return the unsettled properties whose differences are all among the `handled` (redacted) paths.
 
     One without a difference stays unsettled, because the update may have changed a value that is not read.

@@ -14,7 +14,7 @@ from driftwarden.aws.denials import find_denied_action
 from driftwarden.core.errors import ReadError
 from driftwarden.core.findings import WITHHELD_BY, Gap, RedactedResource, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import UNKNOWN, Path, Properties, ReadFailure
+from driftwarden.core.model import UNKNOWN, Properties, PropertyPath, ReadFailure
 from driftwarden.core.property_paths import is_within, iter_leaves
 from driftwarden.resources.cloud_control import SERVICE
 from driftwarden.resources.schema.store import get_schema
@@ -56,7 +56,7 @@ def is_withheld_read(failure: ReadFailure, resource_type: str) -> bool:
     return is_data_action(failure.action)
 
 
-def list_withheld_paths(context: ReadContext) -> tuple[Path, ...]:
+def list_withheld_paths(context: ReadContext) -> tuple[PropertyPath, ...]:
     """Return the values that a successful read lacks because of a withheld action."""
     return tuple(path for path, error in context.failures.items() if is_data_action(error.action))
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_time
-from driftwarden.core.model import Outcome, Path, ResourceState
+from driftwarden.core.model import Outcome, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.model.history import FindingHistory
@@ -212,7 +212,7 @@ class SnapshotDiffer:
         return failure_filter.apply(), failure
 
     def _complete_snapshot(
-        self, snapshot: ResourceSnapshot, result: ResourceScanResult, retained_paths: Sequence[Path]
+        self, snapshot: ResourceSnapshot, result: ResourceScanResult, retained_paths: Sequence[PropertyPath]
     ) -> ResourceSnapshot:
         """Record the code check and, outside a deploy, the ended acceptances and the values without drift."""
         state = self.scanner.state

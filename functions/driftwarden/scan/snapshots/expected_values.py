@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.hashing import ValueEncoder
@@ -48,7 +48,7 @@ class ExpectedValues:
     deployment: DeploymentSnapshot
     record: ResourceState
     is_corrected: bool
-    still_open_paths: Sequence[Path]
+    still_open_paths: Sequence[PropertyPath]
     encoder: ValueEncoder
 
 

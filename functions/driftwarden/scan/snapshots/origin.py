@@ -24,7 +24,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 
@@ -142,7 +142,7 @@ class OriginFinder:
 
     def __init__(self, rater: DifferenceRater) -> None:
         self._rater = rater
-        self.origins: dict[Path, Origin] = {}
+        self.origins: dict[PropertyPath, Origin] = {}
 
     def find(
         self,

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.secrets.by_form.names import (
     NON_SECRET_PARENTS,
     is_assigned_secret,
@@ -38,7 +38,7 @@ _OPTION: Final = re.compile(r"--?[A-Za-z][\w\-]*")
 _USER_OPTIONS: Final = frozenset({"-u", "--user", "--proxy-user"})
 
 
-def is_in_secret_pair(path: Path, pair: Any, siblings: Any) -> bool:
+def is_in_secret_pair(path: PropertyPath, pair: Any, siblings: Any) -> bool:
     """Return whether `path` points to a credential in a name-value pair or an argument list.
 
     `pair` is the recorded parent of `path` and `siblings` its grandparent. The live list may be reordered, so
@@ -65,7 +65,7 @@ def is_in_secret_pair(path: Path, pair: Any, siblings: Any) -> bool:
     )
 
 
-def find_secret_value_field(element: Mapping[str, Any], path: Path) -> str | None:
+def find_secret_value_field(element: Mapping[str, Any], path: PropertyPath) -> str | None:
     """Return the value field of a name-value pair that contains a credential, or None."""
     value_field = next(filter(_is_value_field, element), None)
     if value_field is None:
@@ -108,13 +108,13 @@ def _is_secret_option(value: Any) -> bool:
     return value in _USER_OPTIONS or is_assigned_secret(value)
 
 
-def _is_secret_pair_name(name: str, name_field: str, path: Path) -> bool:
+def _is_secret_pair_name(name: str, name_field: str, path: PropertyPath) -> bool:
     if name_field == "HeaderName":
         return is_secret_header(name)
     return is_named_like_secret(name) or (_is_in_environment(path) and is_secret_variable(name))
 
 
-def is_credential_path(path: Path) -> bool:
+def is_credential_path(path: PropertyPath) -> bool:
     """Return whether a path ends with the name of a credential, such as `Password`."""
     names = [part for part in path if isinstance(part, str)]
     if not names or (len(names) > 1 and names[-2] in NON_SECRET_PARENTS):
@@ -124,7 +124,7 @@ def is_credential_path(path: Path) -> bool:
     return isinstance(path[-1], str) and _is_in_environment(path[-2:-1]) and is_secret_variable(names[-1])
 
 
-def _is_in_environment(path: Path) -> bool:
+def _is_in_environment(path: PropertyPath) -> bool:
     """Return whether `path` is within environment variables."""
     names = [part.lower() for part in path if isinstance(part, str)]
     return any(

@@ -14,7 +14,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.secrets.by_form.credential_positions import (
     find_secret_value_field,
@@ -49,7 +49,7 @@ _MAX_DEPTH: Final = 8
 """Nesting limit for embedded documents. Deeper ones are searched as plain text."""
 
 
-def mask_credentials(value: Any, path: Path, resource_type: str, format_mask: MaskFormatter) -> Any:
+def mask_credentials(value: Any, path: PropertyPath, resource_type: str, format_mask: MaskFormatter) -> Any:
     """Return a copy of a value with its credentials masked.
 
     Booleans, ARNs, dynamic references and existing masks are left unchanged.
@@ -90,7 +90,7 @@ class _CredentialMasker:
         self._format_mask = format_mask
         self._remaining_depth = depth
 
-    def walk(self, value: Any, path: Path) -> Any:
+    def walk(self, value: Any, path: PropertyPath) -> Any:
         if isinstance(value, str):
             if is_credential_path(path):
                 return _mask_scalars(value, self._format_mask)
@@ -105,7 +105,7 @@ class _CredentialMasker:
             return value
         return _mask_scalars(value, self._format_mask)
 
-    def _walk_map(self, value: Mapping[str, Any], path: Path) -> dict[str, Any]:
+    def _walk_map(self, value: Mapping[str, Any], path: PropertyPath) -> dict[str, Any]:
         secret_field = find_secret_value_field(value, path)
         is_credential = is_credential_path(path)
 
@@ -118,7 +118,7 @@ class _CredentialMasker:
                 masked[key] = self.walk(item, (*path, key))
         return masked
 
-    def _walk_list(self, value: list[Any] | tuple[Any, ...], path: Path) -> list[Any]:
+    def _walk_list(self, value: list[Any] | tuple[Any, ...], path: PropertyPath) -> list[Any]:
         masked = []
         for index, item in enumerate(value):
             if isinstance(item, str) and index > 0 and is_secret_argument(value[index - 1], item):
@@ -151,7 +151,7 @@ class _CredentialMasker:
         return mask_yaml_credentials(mask_text_credentials(text))
 
 
-def _mask_receiver_url(text: str, path: Path) -> str:
+def _mask_receiver_url(text: str, path: PropertyPath) -> str:
     """Mask the tokens in a URL that receives messages, such as a webhook."""
     if not (text.startswith("http") and path and is_receiver_property(str(path[-1]))):
         return text

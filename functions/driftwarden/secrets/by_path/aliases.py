@@ -7,7 +7,7 @@ from typing import Any
 
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.rules.type_rules import get_type_rules
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 
 
 def get_aliases(type_name: str, name: str) -> tuple[str, ...]:
@@ -26,7 +26,7 @@ def get_substitution_targets(type_name: str, name: str) -> tuple[str, ...]:
     return tuple(document for document, names in substitutions.items() if names.casefold() == name.casefold())
 
 
-def to_schema_path(type_name: str, path: Path) -> Path:
+def to_schema_path(type_name: str, path: PropertyPath) -> PropertyPath:
     """Return the path with each field name replaced by its form in the schema."""
     prop = get_root_context(type_name)
     names: list[str | int] = []
@@ -41,7 +41,7 @@ def to_schema_path(type_name: str, path: Path) -> Path:
     return tuple(names)
 
 
-def get_property_context(type_name: str, path: Path) -> PropertyContext:
+def get_property_context(type_name: str, path: PropertyPath) -> PropertyContext:
     """Return the schema context of a property path."""
     prop = get_root_context(type_name)
     for part in to_schema_path(type_name, path):
@@ -52,12 +52,12 @@ def get_property_context(type_name: str, path: Path) -> PropertyContext:
     return prop
 
 
-def casefold_path(path: Path) -> Path:
+def casefold_path(path: PropertyPath) -> PropertyPath:
     """Return the path with its keys case-folded."""
     return map_path_keys(path, str.casefold)
 
 
-def map_path_keys(path: Path, convert: Callable[[str], str]) -> Path:
+def map_path_keys(path: PropertyPath, convert: Callable[[str], str]) -> PropertyPath:
     """Return the path with each key converted. List indexes are unchanged."""
     parts: list[str | int] = []
     for part in path:

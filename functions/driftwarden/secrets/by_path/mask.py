@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.secrets.by_path.aliases import get_ignoring_case
 from driftwarden.secrets.text.embedded import parse_json_document
 from driftwarden.secrets.text.references import MASK
@@ -106,7 +106,7 @@ def merge_masks(first: SecretMask | None, second: SecretMask | None) -> SecretMa
     )
 
 
-def get_mask_at(mask: SecretMask | None, path: Path) -> SecretMask | None:
+def get_mask_at(mask: SecretMask | None, path: PropertyPath) -> SecretMask | None:
     """Return the mask at `path`. A list index selects all elements, because lists may be reordered."""
     for part in path:
         if mask is None or mask.secret:
@@ -135,7 +135,7 @@ def apply_mask(value: Any, mask: SecretMask | None, allowed_texts: frozenset[str
     return MASK
 
 
-def get_nested_value(value: Any, path: Path) -> Any:
+def get_nested_value(value: Any, path: PropertyPath) -> Any:
     """Return the value at `path`, descending into JSON strings. Return ABSENT if there is none."""
     for part in path:
         if isinstance(value, str):

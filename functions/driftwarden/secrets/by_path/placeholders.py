@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 from urllib.parse import unquote_plus
 
-from driftwarden.core.model import ABSENT, Marker, Path, SecretText
+from driftwarden.core.model import ABSENT, Marker, PropertyPath, SecretText
 from driftwarden.core.pairing import ListIndex
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.secrets.text.embedded import decode_base64, parse_json_document
@@ -48,7 +48,7 @@ class Placeholder:
     `name` is the lowercase name of its field, and `kind` is a description for error messages.
     """
 
-    path: Path
+    path: PropertyPath
     name: str
     text: str
     kind: str
@@ -89,7 +89,7 @@ def find_request_placeholder(request: Any, responses: Iterable[Any]) -> Placehol
 
 
 def iter_placeholders(
-    value: Any, path: Path = (), name: str = "", depth_left: int = _MAX_DEPTH
+    value: Any, path: PropertyPath = (), name: str = "", depth_left: int = _MAX_DEPTH
 ) -> Iterator[Placeholder]:
     """Yield every placeholder nested in a value."""
     if isinstance(value, Mapping):
@@ -106,7 +106,7 @@ def iter_placeholders(
         yield from _find_in_text(value, path, name, depth_left)
 
 
-def _find_in_map(value: Mapping[Any, Any], path: Path, depth_left: int) -> Iterator[Placeholder]:
+def _find_in_map(value: Mapping[Any, Any], path: PropertyPath, depth_left: int) -> Iterator[Placeholder]:
     pair_name = _get_pair_name(value)
     for key, item in value.items():
         if isinstance(key, str):
@@ -122,7 +122,7 @@ def _find_in_map(value: Mapping[Any, Any], path: Path, depth_left: int) -> Itera
         yield from iter_placeholders(item, (*path, key), field_name, depth_left)
 
 
-def _find_in_text(text: str, path: Path, name: str, depth_left: int) -> Iterator[Placeholder]:
+def _find_in_text(text: str, path: PropertyPath, name: str, depth_left: int) -> Iterator[Placeholder]:
     document = _parse_document(text, depth_left)
     if document is not ABSENT:
         found = tuple(iter_placeholders(document, path, name, depth_left - 1))
@@ -135,7 +135,9 @@ def _find_in_text(text: str, path: Path, name: str, depth_left: int) -> Iterator
         yield Placeholder(path=path, name=name, text="".join(text), kind=kind)
 
 
-def _iter_new_placeholders(desired: Any, live: Any, path: Path, depth_left: int) -> Iterator[Placeholder]:
+def _iter_new_placeholders(
+    desired: Any, live: Any, path: PropertyPath, depth_left: int
+) -> Iterator[Placeholder]:
     if desired == live and type(desired) is type(live):
         return
     if isinstance(desired, str):
@@ -157,7 +159,7 @@ def _iter_new_placeholders(desired: Any, live: Any, path: Path, depth_left: int)
 
 
 def _find_new_in_map(
-    desired: Mapping[Any, Any], live: Any, path: Path, depth_left: int
+    desired: Mapping[Any, Any], live: Any, path: PropertyPath, depth_left: int
 ) -> Iterator[Placeholder]:
     if not isinstance(live, Mapping):
         live = {}
@@ -170,7 +172,7 @@ def _find_new_in_map(
 
 
 def _find_new_in_list(
-    desired: Sequence[Any], live: Any, path: Path, depth_left: int
+    desired: Sequence[Any], live: Any, path: PropertyPath, depth_left: int
 ) -> Iterator[Placeholder]:
     if not isinstance(live, list | tuple):
         live = ()

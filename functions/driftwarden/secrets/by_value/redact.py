@@ -24,7 +24,7 @@ from typing import Any, Final, TypeVar
 from driftwarden.aws.console import decode_console_url
 from driftwarden.core.findings import RedactedResource, ResourceResult, StackReport, Suppression
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Path, SecretText, Severity, StackRef
+from driftwarden.core.model import PropertyPath, SecretText, Severity, StackRef
 from driftwarden.core.redacted import Redacted, RedactedPath, mark_redacted
 from driftwarden.secrets.by_form.patterns import mask_text_credentials
 from driftwarden.secrets.by_path.aliases import map_path_keys
@@ -175,7 +175,7 @@ class Redactor:
                 return MASK
         return value
 
-    def redact_path(self, path: Path) -> RedactedPath:
+    def redact_path(self, path: PropertyPath) -> RedactedPath:
         """Return the path with its keys redacted."""
         return RedactedPath(map_path_keys(path, self.redact_text))
 

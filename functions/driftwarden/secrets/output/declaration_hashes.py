@@ -12,14 +12,14 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.rules.elements import get_property, index_elements
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.resources.registry import get_declaration
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.text.references import MASK
 
 
-def hash_declaration(record: ResourceState, path: Path) -> str:
+def hash_declaration(record: ResourceState, path: PropertyPath) -> str:
     """Return a hash of the part of the template that determines the value at `path`.
 
     That is the declared value or element, or else what it derives from, such as `Code` for `CodeSha256`.
@@ -42,7 +42,7 @@ def hash_declaration(record: ResourceState, path: Path) -> str:
     return hash_value(declared)
 
 
-def hash_lasting_child(record: ResourceState, path: Path) -> str:
+def hash_lasting_child(record: ResourceState, path: PropertyPath) -> str:
     """Return a hash of the id of the child at `path` if that child outlives the resource, or else ""."""
     spec = get_declaration(record.resource_type)
     if not (spec and path):
@@ -70,7 +70,7 @@ def hash_value(value: Any) -> str:
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
 
 
-def _narrow(resource_type: str, declared: Any, path: Path) -> Any:
+def _narrow(resource_type: str, declared: Any, path: PropertyPath) -> Any:
     """Descend from a top-level value. A JSON string or a list without keys counts as a whole."""
     for depth in range(1, len(path)):
         elements = index_elements(get_property(resource_type, path[:depth]), declared)

@@ -18,7 +18,15 @@ from driftwarden.compare.rules.elements import (
 from driftwarden.core.changed_fields import WHOLE_VALUE, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, Suppression
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState, SecretText, Severity, SeverityLevel
+from driftwarden.core.model import (
+    ABSENT,
+    UNKNOWN,
+    PropertyPath,
+    ResourceState,
+    SecretText,
+    Severity,
+    SeverityLevel,
+)
 from driftwarden.core.policy_copies import add_target
 from driftwarden.core.property_paths import iter_strings, map_keys, map_leaves, prune
 from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
@@ -165,7 +173,7 @@ def _list_fingerprints(value: Redacted) -> list[str]:
     return [item for text in iter_strings(value) for item in _FINGERPRINT.findall(text)]
 
 
-def _get_masking_path(difference: Difference) -> Path:
+def _get_masking_path(difference: Difference) -> PropertyPath:
     if difference.kind is Kind.ADDITION:
         return _CHILD_PATH
     return difference.path
@@ -215,7 +223,12 @@ def mask_path(difference: Difference, baseline: ResolvedBaseline, record: Resour
 
 
 def mask_value(
-    path: Path, value: Any, baseline: ResolvedBaseline, record: ResourceState, *, is_expected: bool = False
+    path: PropertyPath,
+    value: Any,
+    baseline: ResolvedBaseline,
+    record: ResourceState,
+    *,
+    is_expected: bool = False,
 ) -> Redacted:
     """Return one value with its secrets masked, as `build_finding` does.
 
@@ -275,7 +288,9 @@ def strip_fingerprints(value: Any) -> Any:
     return map_leaves(value, strip)
 
 
-def _mask_expected(path: Path, value: Any, baseline: ResolvedBaseline, mask: SecretMask | None) -> Any:
+def _mask_expected(
+    path: PropertyPath, value: Any, baseline: ResolvedBaseline, mask: SecretMask | None
+) -> Any:
     """Return an expected value with references, such as `{{resolve:...}}`, in place of its secrets.
 
     The baseline has a display form of its own values. Any other value, such as a part of a list, is
@@ -303,7 +318,9 @@ def _restore_references(value: Any, baseline: ResolvedBaseline) -> Any:
     return map_leaves(value, restore)
 
 
-def _redact_value(value: Any, path: Path, baseline: ResolvedBaseline, record: ResourceState) -> Redacted:
+def _redact_value(
+    value: Any, path: PropertyPath, baseline: ResolvedBaseline, record: ResourceState
+) -> Redacted:
     """Mask credentials by their name and format, and then the known secrets."""
 
     def format_mask(credential: Any) -> str:

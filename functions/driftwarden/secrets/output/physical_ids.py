@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.secrets.text.references import MASK, REFERENCE_PATTERN, may_contain_secrets
 
@@ -48,7 +48,7 @@ def _has_secret_name(record: ResourceState) -> bool:
     for name, value in record.properties.items():
         # Some types keep their name in a wrapper, such as `TableInput.Name`.
         if isinstance(value, Mapping):
-            path: Path = (name, "Name")
+            path: PropertyPath = (name, "Name")
             text = str(value.get("Name"))
         else:
             path = (name,)
@@ -58,7 +58,7 @@ def _has_secret_name(record: ResourceState) -> bool:
     return any(is_name_path(record, path) for path in paths)
 
 
-def is_name_path(record: ResourceState, path: Path) -> bool:
+def is_name_path(record: ResourceState, path: PropertyPath) -> bool:
     """Return whether the value at a property path may be a part of the resource's physical id.
 
     Names and identifiers count, as does every create-only property if the id is composite (`a|b`). Without a

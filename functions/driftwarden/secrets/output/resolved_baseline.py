@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from driftwarden.core.findings import Gap
-from driftwarden.core.model import UNKNOWN, NotComparedCause, Path, Properties
+from driftwarden.core.model import UNKNOWN, NotComparedCause, Properties, PropertyPath
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.secrets.by_path.mask import SecretMask
 from driftwarden.secrets.by_value.redact import Redactor
@@ -39,9 +39,9 @@ class ResolvedBaseline:
     cause: NotComparedCause | None = None
     reason: str = ""
     gaps: tuple[Gap, ...] = ()
-    unavailable: tuple[Path, ...] = ()
+    unavailable: tuple[PropertyPath, ...] = ()
     is_provisional: bool = False
-    masked: tuple[Path, ...] = ()
+    masked: tuple[PropertyPath, ...] = ()
     display_values: Properties = field(default_factory=dict, repr=False)
     mask: SecretMask | None = field(default=None, repr=False)
     reference_by_secret: Mapping[str, str] = field(default_factory=dict, repr=False)
@@ -49,6 +49,6 @@ class ResolvedBaseline:
     unwritable: Mapping[str, str] = field(default_factory=dict)
     redactor: Redactor = field(default_factory=Redactor, repr=False)
 
-    def list_unknown_paths(self) -> tuple[Path, ...]:
+    def list_unknown_paths(self) -> tuple[PropertyPath, ...]:
         """Return the paths of the unknown values, even those that are no gap. Keys can contain secrets."""
         return tuple(path for path, leaf in iter_leaves(self.values) if leaf is UNKNOWN)

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from itertools import takewhile
 from typing import Any
 
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.by_path.aliases import casefold_path, get_aliases, get_substitution_targets
@@ -22,7 +22,9 @@ from driftwarden.secrets.text.embedded import parse_json_document
 from driftwarden.secrets.text.references import MASK
 
 
-def check_state_write(record: ResourceState, path: Path, current: Any, value: Any, redactor: Redactor) -> str:
+def check_state_write(
+    record: ResourceState, path: PropertyPath, current: Any, value: Any, redactor: Redactor
+) -> str:
     """Check whether a live value may be written to a resource's baseline.
 
     Args:
@@ -53,34 +55,34 @@ def check_state_write(record: ResourceState, path: Path, current: Any, value: An
     return ""
 
 
-def _has_new_placeholder(path: Path, value: Any, current: Any) -> bool:
+def _has_new_placeholder(path: PropertyPath, value: Any, current: Any) -> bool:
     if path:
         value = {path[-1]: value}
         current = {path[-1]: current}
     return find_new_placeholder(value, current) is not None
 
 
-def find_secret_paths(record: ResourceState) -> frozenset[Path]:
+def find_secret_paths(record: ResourceState) -> frozenset[PropertyPath]:
     """Return the paths of masks and references in the template and the capture, with their aliases."""
     paths = {_normalize_path(leaf) for leaf in record.no_echo_leaves}
     for properties in (record.properties, record.cdkd_capture or {}):
         paths.update(_normalize_path(path) for path in _iter_placeholder_paths(properties, ()))
 
-    aliases: list[Path] = []
+    aliases: list[PropertyPath] = []
     for path in paths:
         if path:
             aliases += _iter_alias_paths(record.resource_type, str(path[0]), path[1:])
     return frozenset((*paths, *aliases))
 
 
-def _iter_alias_paths(resource_type: str, name: str, subpath: Path) -> Iterator[Path]:
+def _iter_alias_paths(resource_type: str, name: str, subpath: PropertyPath) -> Iterator[PropertyPath]:
     for other in get_aliases(resource_type, name):
         yield (other.casefold(), *subpath)
     for document in get_substitution_targets(resource_type, name):
         yield (document.casefold(),)
 
 
-def _iter_placeholder_paths(value: Any, path: Path) -> Iterator[Path]:
+def _iter_placeholder_paths(value: Any, path: PropertyPath) -> Iterator[PropertyPath]:
     if isinstance(value, str):
         document = parse_json_document(value)
         nested_paths = list(_iter_placeholder_paths(document, path))
@@ -97,6 +99,6 @@ def _iter_placeholder_paths(value: Any, path: Path) -> Iterator[Path]:
             yield from _iter_placeholder_paths(item, (*path, 0))
 
 
-def _normalize_path(path: Path) -> Path:
+def _normalize_path(path: PropertyPath) -> PropertyPath:
     """Case-fold a path and cut it at the first list index, because lists may be reordered."""
     return casefold_path(tuple(takewhile(lambda part: isinstance(part, str), path)))

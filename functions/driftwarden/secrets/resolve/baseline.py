@@ -16,8 +16,8 @@ from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,
     NotComparedCause,
-    Path,
     Properties,
+    PropertyPath,
     ResourceState,
     SecretText,
     StackState,
@@ -171,5 +171,5 @@ def _select_cause(problems: Mapping[UnresolvedReference, None]) -> NotComparedCa
     return next(iter(causes), None)
 
 
-def _exists(leaf: Path, record: ResourceState) -> bool:
+def _exists(leaf: PropertyPath, record: ResourceState) -> bool:
     return any(get_nested_value(side, leaf) is not ABSENT for side in (record.properties, record.baseline))

@@ -24,7 +24,7 @@ from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,
     NotComparedCause,
-    Path,
+    PropertyPath,
     ResourceState,
     SecretText,
     UnknownValue,
@@ -85,7 +85,7 @@ class PropertyResolver:
         self._resolutions = resolutions
         self._substituted = substituted
 
-    def resolve(self, raw: Any, path: Path) -> ResolvedNode:
+    def resolve(self, raw: Any, path: PropertyPath) -> ResolvedNode:
         """Resolve a value recursively. A NoEcho parameter's value is not recorded, so it is UNKNOWN."""
         if self._is_no_echo(path):
             return ResolvedNode(UNKNOWN, MASK, FULL_MASK)
@@ -97,14 +97,14 @@ class PropertyResolver:
             return self._resolve_list(raw, path)
         return ResolvedNode(raw, raw)
 
-    def _is_no_echo(self, path: Path) -> bool:
+    def _is_no_echo(self, path: PropertyPath) -> bool:
         # The first test is cheap, and saves the schema lookup for most paths.
         return (
             casefold_path(path) in self._casefolded_no_echo_paths
             and to_schema_path(self._type, path) in self._no_echo_paths
         )
 
-    def _resolve_text(self, raw: str, path: Path) -> ResolvedNode:
+    def _resolve_text(self, raw: str, path: PropertyPath) -> ResolvedNode:
         """Resolve a string. One unresolvable part makes all of it UNKNOWN.
 
         A JSON document is resolved value by value instead, unless it lacks a substitution. An unknown text is
@@ -133,7 +133,7 @@ class PropertyResolver:
             return self._resolve_tokens(raw, path)
         return ResolvedNode(raw, raw)
 
-    def _resolve_tokens(self, raw: str, path: Path) -> ResolvedNode:
+    def _resolve_tokens(self, raw: str, path: PropertyPath) -> ResolvedNode:
         resolved = self._replace_tokens(raw, path)
         if resolved is None:
             return self._mark_unknown_secret(raw, path)
@@ -143,12 +143,12 @@ class PropertyResolver:
         self.reference_by_secret[resolved.text] = raw
         return ResolvedNode(SecretText(resolved.text), raw, FULL_MASK)
 
-    def _mark_unknown_secret(self, raw: str, path: Path) -> ResolvedNode:
+    def _mark_unknown_secret(self, raw: str, path: PropertyPath) -> ResolvedNode:
         self.reference_texts.add(raw)
         self._mark_unwritable(path)
         return ResolvedNode(UNKNOWN, raw, FULL_MASK)
 
-    def _mark_unwritable(self, path: Path) -> None:
+    def _mark_unwritable(self, path: PropertyPath) -> None:
         """Forbid the revert of a document with substitutions if `path` is in one."""
         if not path:
             return
@@ -156,18 +156,18 @@ class PropertyResolver:
         if name in self._substituted.documents:
             self.unwritable[name] = f"{name} needs a value that the state does not contain; {RESTORE_BY_HAND}"
 
-    def _lacks_substitution(self, raw: str, path: Path) -> bool:
+    def _lacks_substitution(self, raw: str, path: PropertyPath) -> bool:
         """Return whether the text uses a substitution with no recorded value."""
         pattern = self._substituted.missing_variables.get(str(path[0]))
         return pattern is not None and pattern.search(raw) is not None
 
-    def _parse_document(self, raw: str, path: Path) -> Any:
+    def _parse_document(self, raw: str, path: PropertyPath) -> Any:
         """Parse the text if the property is a JSON document. Otherwise return ABSENT."""
         if path[0] in self._substituted.documents or get_property_context(self._type, path).is_document:
             return parse_json_document(raw)
         return ABSENT
 
-    def _resolve_map(self, raw: Mapping[str, Any], path: Path) -> ResolvedNode:
+    def _resolve_map(self, raw: Mapping[str, Any], path: PropertyPath) -> ResolvedNode:
         values: dict[str, Any] = {}
         display_values: dict[str, Any] = {}
         fields: dict[str, SecretMask] = {}
@@ -190,7 +190,7 @@ class PropertyResolver:
             return ResolvedNode(values, display_values, SecretMask(fields=fields))
         return ResolvedNode(values, display_values)
 
-    def _resolve_key(self, key: str, path: Path) -> str | None:
+    def _resolve_key(self, key: str, path: PropertyPath) -> str | None:
         """Return the resolved map key, or None if it cannot be resolved."""
         if UNKNOWN_PREFIX in key:
             return None
@@ -205,14 +205,14 @@ class PropertyResolver:
             self.reference_by_secret_key[resolved.text] = key
         return resolved.text
 
-    def _resolve_list(self, raw: list[Any] | tuple[Any, ...], path: Path) -> ResolvedNode:
+    def _resolve_list(self, raw: list[Any] | tuple[Any, ...], path: PropertyPath) -> ResolvedNode:
         nodes = [self.resolve(item, (*path, index)) for index, item in enumerate(raw)]
         values = [node.value for node in nodes]
         display_values = [node.display_value for node in nodes]
         mask = build_list_mask([(node.display_value, node.mask) for node in nodes])
         return ResolvedNode(values, display_values, mask)
 
-    def _replace_tokens(self, raw: str, path: Path) -> _ResolvedText | None:
+    def _replace_tokens(self, raw: str, path: PropertyPath) -> _ResolvedText | None:
         """Return the resolved text, or None if a token has no value. Failures are added to `unresolved`."""
         resolutions = [self._resolutions.get(token) for token in REFERENCE_PATTERN.findall(raw)]
         for resolution in resolutions:
@@ -226,7 +226,7 @@ class PropertyResolver:
         return _ResolvedText(text, is_secret=any(value.secret for value in values))
 
 
-def _iter_no_echo_paths(record: ResourceState) -> Iterator[Path]:
+def _iter_no_echo_paths(record: ResourceState) -> Iterator[PropertyPath]:
     """Yield the NoEcho paths under their schema names and all aliases."""
     for leaf in record.no_echo_leaves:
         path = to_schema_path(record.resource_type, leaf)
@@ -247,8 +247,8 @@ class UnresolvedValues:
     def __init__(self, resource_type: str) -> None:
         self._type = resource_type
         self.problems: dict[UnresolvedReference, None] = {}
-        self.gaps: dict[Path, Gap] = {}
-        self.unavailable: dict[Path, bool] = {}
+        self.gaps: dict[PropertyPath, Gap] = {}
+        self.unavailable: dict[PropertyPath, bool] = {}
 
     def add_unknown_values(self, values: Iterable[UnknownValue]) -> None:
         """Record the template's unknown values."""
@@ -258,7 +258,12 @@ class UnresolvedValues:
             self.add(problem, value.path, gap_reason=value.reason)
 
     def add(
-        self, problem: UnresolvedReference, path: Path, *, gap_reason: str = "", is_token: bool = False
+        self,
+        problem: UnresolvedReference,
+        path: PropertyPath,
+        *,
+        gap_reason: str = "",
+        is_token: bool = False,
     ) -> None:
         """Record why a path cannot be compared, unless nobody can edit its value.
 
@@ -281,7 +286,7 @@ class UnresolvedValues:
         if fixable:
             self.unavailable[path] = problem.is_unavailable and self.unavailable.get(path, True)
 
-    def add_missing_substitution(self, path: Path) -> None:
+    def add_missing_substitution(self, path: PropertyPath) -> None:
         """Record that a document uses a `${name}` variable whose value is not in the state."""
         reason = (
             f"{path[0]} needs a substitution that is missing or masked in the state, so the "

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.document import apply_substitutions
 from driftwarden.compare.rules.type_rules import get_type_rules
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.secrets.by_path.aliases import casefold_path, get_ignoring_case
 from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
 from driftwarden.secrets.text.embedded import parse_json_document
@@ -67,7 +67,7 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
 
 
 def _split_substitutions(
-    substitutions: Any, property_name: str, no_echo_paths: set[Path]
+    substitutions: Any, property_name: str, no_echo_paths: set[PropertyPath]
 ) -> tuple[dict[str, Any], re.Pattern[str] | None]:
     """Return the known values by name, and a pattern for the variables without one."""
     if not isinstance(substitutions, Mapping) or casefold_path((property_name,)) in no_echo_paths:

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.model import ABSENT, Path, UnknownValue
+from driftwarden.core.model import ABSENT, PropertyPath, UnknownValue
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import UNKNOWN_PATTERN, UNKNOWN_PREFIX, format_unknown, has_unknown
 from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
@@ -119,11 +119,11 @@ class PathCollector:
     """Converts evaluated properties to their form in a `ResourceState`, and collects the special paths."""
 
     reasons: UnknownReasons
-    secret: list[Path] = field(default_factory=list)
+    secret: list[PropertyPath] = field(default_factory=list)
     secret_patterns: list[str] = field(default_factory=list)
     unknown: list[UnknownValue] = field(default_factory=list)
 
-    def convert(self, value: Any, path: Path = ()) -> Any:
+    def convert(self, value: Any, path: PropertyPath = ()) -> Any:
         """Return a copy of `value` with masks in place of secrets."""
         if isinstance(value, Mapping):
             return {key: self.convert(item, (*path, key)) for key, item in value.items()}

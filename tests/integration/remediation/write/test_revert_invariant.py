@@ -16,7 +16,7 @@ import pytest
 
 from driftwarden.compare.rules.elements import iter_differing_elements
 from driftwarden.core.formatting.paths import format_path, parse_path
-from driftwarden.core.model import LiveResource, Path, SourceKind
+from driftwarden.core.model import LiveResource, PropertyPath, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import replanning, writer
@@ -45,7 +45,7 @@ WRITABLE = {
 # Cloud Control writes the other properties. A single flag would be toggled back by an even number of edits.
 WRITABLE["AWS::CloudWatch::CompositeAlarm"] += ["AlarmDescription", "OKActions"]
 EXAMPLES = 16
-Location = tuple[str, Path]
+Location = tuple[str, PropertyPath]
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cache
-from pathlib import Path as FilePath
+from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
@@ -18,7 +18,15 @@ from hypothesis import strategies as st
 
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, SeverityLevel, SourceKind, StackRef, UnknownValue
+from driftwarden.core.model import (
+    ABSENT,
+    UNKNOWN,
+    PropertyPath,
+    SeverityLevel,
+    SourceKind,
+    StackRef,
+    UnknownValue,
+)
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
@@ -64,12 +72,12 @@ pytestmark = pytest.mark.parametrize("file", FILES)
 
 
 @cache
-def index_cases(file: FilePath) -> dict[str, dict[str, Any]]:
+def index_cases(file: Path) -> dict[str, dict[str, Any]]:
     return {f"{case['resourceType']} {number}": case for number, case in enumerate(load_cases(file))}
 
 
 @cache
-def list_critical_cases(file: FilePath) -> list[str]:
+def list_critical_cases(file: Path) -> list[str]:
     """List the cases whose edit is critical while all values are known."""
     names = []
     for name, case in index_cases(file).items():
@@ -80,7 +88,7 @@ def list_critical_cases(file: FilePath) -> list[str]:
     return names
 
 
-def iter_paths(value: Any, path: Path = ()) -> Iterator[Path]:
+def iter_paths(value: Any, path: PropertyPath = ()) -> Iterator[PropertyPath]:
     """Yield the path of every field and element, at any depth."""
     if isinstance(value, list):
         value = dict(enumerate(value))
@@ -90,7 +98,7 @@ def iter_paths(value: Any, path: Path = ()) -> Iterator[Path]:
             yield from iter_paths(item, (*path, step))
 
 
-def edit_beside(data: st.DataObject, live: Any, path: Path) -> Any:
+def edit_beside(data: st.DataObject, live: Any, path: PropertyPath) -> Any:
     """Remove, change or extend a part of the top-level property that contains `path`."""
     target = data.draw(st.sampled_from([other for other in iter_paths(live) if other[0] == path[0]]))
     value = get_nested_value(live, target)
@@ -134,7 +142,7 @@ def scan_with_unknown(
 
 @SETTINGS
 @given(data=st.data())
-def test_every_format_renders(file: FilePath, data: st.DataObject) -> None:
+def test_every_format_renders(file: Path, data: st.DataObject) -> None:
     cases = index_cases(file)
     report = scan_with_unknown(data, cases[data.draw(st.sampled_from(list(cases)))], {})
     for finding in report.findings:
@@ -153,7 +161,7 @@ def test_every_format_renders(file: FilePath, data: st.DataObject) -> None:
 @settings(SETTINGS, max_examples=EXAMPLES // 10)
 @given(data=st.data())
 def test_critical_edit_of_another_property_alerts(
-    harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch, file: FilePath, data: st.DataObject
+    harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch, file: Path, data: st.DataObject
 ) -> None:
     case = index_cases(file)[data.draw(st.sampled_from(list_critical_cases(file)))]
     edit = CRITICAL_EDITS[case["resourceType"]]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 
 
 @pytest.mark.parametrize(
@@ -20,5 +20,5 @@ from driftwarden.core.model import Path
         ((0,), "[0]"),
     ],
 )
-def test_keys_use_dots_and_indexes_use_brackets(path: Path, text: str) -> None:
+def test_keys_use_dots_and_indexes_use_brackets(path: PropertyPath, text: str) -> None:
     assert format_path(path) == text

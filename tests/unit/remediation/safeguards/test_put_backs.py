@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
@@ -123,7 +123,7 @@ def test_removal_waits_for_what_it_may_replace(removal: Item, put_back: Item, wa
     },
 )
 def test_only_its_failed_put_back_blocks_a_removal(
-    name: str, status: RevertStatus, remaining: list[Path], is_blocked: bool
+    name: str, status: RevertStatus, remaining: list[PropertyPath], is_blocked: bool
 ) -> None:
     tracker = PutBackTracker(CONTEXT, [ADDED_POLICY, LOST_POLICY])
     tracker.record(name, status, remaining)

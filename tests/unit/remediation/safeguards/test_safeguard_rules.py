@@ -13,7 +13,7 @@ from botocore.exceptions import ConnectionClosedError
 from driftwarden.core.answer import Answer
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
-from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, SecretText, SeverityLevel
+from driftwarden.core.model import ABSENT, Acceptance, PropertyPath, ResourceState, SecretText, SeverityLevel
 from driftwarden.remediation.safeguards.masked_values import loses_masked_value, restores_masked_value
 from driftwarden.remediation.safeguards.model import Safeguard
 from driftwarden.remediation.safeguards.rules import SafeguardFinder
@@ -65,7 +65,7 @@ def get_reason(safeguard: Safeguard | None) -> str:
     return safeguard.reason if safeguard else ""
 
 
-def find_reason(path: Path, expected: Any, live: Any) -> str:
+def find_reason(path: PropertyPath, expected: Any, live: Any) -> str:
     """Return the reason for a difference of a type that declares no safeguards."""
     finder = SafeguardFinder(*scan(make_record("SQS::Queue", {}), {}))
     return get_reason(finder.find(Difference(path=path, expected=expected, live=live)))
@@ -108,7 +108,7 @@ def test_added_denial_is_kept_and_edited_denial_is_restored(expected: Any, live:
     ],
 )
 def test_blocking_or_marked_field_is_kept_only_if_the_revert_takes_it_away(
-    path: Path, expected: Any, live: Any, reason: str
+    path: PropertyPath, expected: Any, live: Any, reason: str
 ) -> None:
     assert find_reason(path, expected, live) == reason
 
@@ -139,7 +139,7 @@ def test_declared_safeguard_is_rated_high_with_its_warning() -> None:
     ],
 )
 def test_later_edit_of_an_accepted_value_needs_a_selection(
-    path: Path, value: int, has_ended: bool, is_kept: bool
+    path: PropertyPath, value: int, has_ended: bool, is_kept: bool
 ) -> None:
     result, scanner = scan(make_record("SQS::Queue", {"DelaySeconds": 1}), {"DelaySeconds": 2})
     (difference,) = result.differences
@@ -318,7 +318,7 @@ def test_text_of_a_resource_that_was_not_compared_is_not_checked() -> None:
     "path, printed_path",
     {"masked key": (("Tags", SECRET), ("Tags", "***")), "not yet printed": (("Tags", "***"), ())},
 )
-def test_acceptance_is_found_by_the_printed_path(path: Path, printed_path: Any) -> None:
+def test_acceptance_is_found_by_the_printed_path(path: PropertyPath, printed_path: Any) -> None:
     accepted = Acceptance(id="1", path=("Tags", "***"), value="b", accepted_by="ann", accepted_at="")
     difference = Difference(path=path, printed_path=printed_path, expected="a", live="c")
     with patch("driftwarden.remediation.safeguards.rules.list_acceptances", return_value=[accepted]):

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind, Suppression, SuppressionKind
-from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Acceptance, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.remediation.plan.planner import plan_resource
@@ -42,7 +42,7 @@ CONDITION = {"Condition": {"StringEquals": {"aws:PrincipalOrgID": "o-1"}}}
 def plan_claim(
     kind: str,
     live: Properties,
-    path: Path,
+    path: PropertyPath,
     earlier: Any,
     template: Properties | None = None,
     *acceptances: Acceptance,
@@ -111,7 +111,7 @@ def attribute(value: str) -> Properties:
     ],
 )
 def test_scalars_and_absence_are_written_with_a_label(
-    kind: str, live: Properties, path: Path, earlier: Any, template: Properties
+    kind: str, live: Properties, path: PropertyPath, earlier: Any, template: Properties
 ) -> None:
     planned = expect_resolved(plan_claim(kind, live, path, earlier, template))
     assert get_element(kind, planned.desired.values, path) == earlier
@@ -162,7 +162,7 @@ def test_scalars_and_absence_are_written_with_a_label(
     ],
 )
 def test_anything_else_is_advice(
-    kind: str, live: Properties, path: Path, earlier: Any, template: Properties
+    kind: str, live: Properties, path: PropertyPath, earlier: Any, template: Properties
 ) -> None:
     assert "restore it by hand" in (
         reason := expect_refusal(plan_claim(kind, live, path, earlier, template)).reason
@@ -369,7 +369,7 @@ BLOCK = ("PublicAccessBlockConfiguration", "BlockPublicAcls")
         "AWS chooses it": ("AWS::Glue::Job", {}, ("GlueVersion",), ABSENT),
     },
 )
-def test_initial_value(kind: str, template: Properties, path: Path, value: Any) -> None:
+def test_initial_value(kind: str, template: Properties, path: PropertyPath, value: Any) -> None:
     assert find_initial_value(make_result(kind, {}, template), path) == value
 
 

@@ -12,7 +12,7 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.core.model import (
     ABSENT,
     NotComparedCause,
-    Path,
+    PropertyPath,
     ResourceState,
     SourceKind,
     StackRef,
@@ -52,8 +52,8 @@ def compute_desired(
     observed: Mapping[str, Any] | None = None,
     template: Mapping[str, Any] | None = None,
     siblings: Sequence[ResourceState] = (),
-    leaves: tuple[Path, ...] = (),
-    ignored: frozenset[Path] = frozenset(),
+    leaves: tuple[PropertyPath, ...] = (),
+    ignored: frozenset[PropertyPath] = frozenset(),
 ) -> DesiredProperties:
     record = ResourceState(
         logical_id="Subject",
@@ -355,7 +355,7 @@ def test_literal_asterisks_in_a_live_value_are_kept() -> None:
 
 
 @pytest.mark.parametrize("leaves", [(), (("Environment", "Variables", "KEY"),)])
-def test_a_masked_position_keeps_the_live_value(leaves: tuple[Path, ...]) -> None:
+def test_a_masked_position_keeps_the_live_value(leaves: tuple[PropertyPath, ...]) -> None:
     desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"KEY": "***", "MODE": "a"}}},
@@ -367,7 +367,7 @@ def test_a_masked_position_keeps_the_live_value(leaves: tuple[Path, ...]) -> Non
 
 
 @pytest.mark.parametrize("leaves", [(), (("Environment", "Variables", "KEY"),)])
-def test_masked_path_without_a_live_value_is_unrecoverable(leaves: tuple[Path, ...]) -> None:
+def test_masked_path_without_a_live_value_is_unrecoverable(leaves: tuple[PropertyPath, ...]) -> None:
     desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"KEY": "***", "MODE": "a"}}},

@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import Path, Severity, SeverityLevel
+from driftwarden.core.model import PropertyPath, Severity, SeverityLevel
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.scan.evaluate.rule_conditions import meets_conditions
@@ -17,7 +17,9 @@ ONE, TWO, THREE = (f"arn:aws:iam::{digit * 12}:root" for digit in "123")
 TRUST = "IAM::Role AssumeRolePolicyDocument.Statement"
 
 
-def matches(place: str, pattern: Any, live: Any, field: Path = (), kind: Kind = Kind.MODIFIED) -> bool:
+def matches(
+    place: str, pattern: Any, live: Any, field: PropertyPath = (), kind: Kind = Kind.MODIFIED
+) -> bool:
     name, text = place.split()
     path = parse_path(text)
     finding = Finding(

@@ -12,7 +12,7 @@ import pytest
 from driftwarden.compare.coverage import is_editable
 from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.core.findings import ExpectedFrom, Finding
-from driftwarden.core.model import Path, SeverityLevel
+from driftwarden.core.model import PropertyPath, SeverityLevel
 from driftwarden.core.property_paths import iter_leaves, map_leaves
 from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed
 from tests.support.scan.captures import SOURCES, WatchedResource
@@ -30,7 +30,7 @@ def rate(
     source: str, kind: str, deployed: Any, secret: Any, live: Any, mask: str = "***"
 ) -> tuple[Finding, ...]:
     """Return the findings of an edit, if the template has `mask` in place of the `secret` value."""
-    leaves: tuple[Path, ...] = tuple(path for path, leaf in iter_leaves(deployed) if leaf == secret)
+    leaves: tuple[PropertyPath, ...] = tuple(path for path, leaf in iter_leaves(deployed) if leaf == secret)
     declared = map_leaves(deployed, lambda leaf: mask if leaf == secret else leaf)
     record = make_record(kind, declared, no_echo_leaves=leaves if mask == "***" else ())
     with patch("driftwarden.scan.resource.scanner.fill_unmodeled_fields", lambda _c, _e, values, _d: values):

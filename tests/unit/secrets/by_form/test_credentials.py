@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.by_form.credential_positions import find_secret_value_field, is_in_secret_pair
 from driftwarden.secrets.by_form.credentials import mask_credentials
@@ -64,7 +64,7 @@ def test_ordinary_variable_names_are_not_secret(name: str) -> None:
     assert not is_secret_variable(name)
 
 
-CREDENTIAL_CASES: list[tuple[Path, Any]] = [
+CREDENTIAL_CASES: list[tuple[PropertyPath, Any]] = [
     (("MasterUserPassword",), CANARY),
     (("Passwords",), [CANARY]),
     (("Passwords", 0), CANARY),
@@ -93,7 +93,7 @@ CREDENTIAL_CASES: list[tuple[Path, Any]] = [
     ("path", "value"), CREDENTIAL_CASES, ids=[".".join(map(str, path)) for path, _ in CREDENTIAL_CASES]
 )
 def test_plaintext_credential_is_masked_on_both_sides(
-    mask_change: MaskChange, dump_text: Callable[[Any], str], path: Path, value: Any
+    mask_change: MaskChange, dump_text: Callable[[Any], str], path: PropertyPath, value: Any
 ) -> None:
     properties: Any = {path[0]: value} if len(path) == 1 else {"X": 1}
     change = mask_change(make_record("Test::Thing", properties), path, value, state=value)
@@ -102,7 +102,7 @@ def test_plaintext_credential_is_masked_on_both_sides(
     assert "***" in dump_text(change.live)
 
 
-NON_SECRET_CASES: list[tuple[Path, Any]] = [
+NON_SECRET_CASES: list[tuple[PropertyPath, Any]] = [
     (
         ("Environment", "Variables", "DB_SECRET_ARN"),
         "arn:aws:secretsmanager:eu-west-1:111122223333:secret:db-AbCdEf",
@@ -123,7 +123,7 @@ NON_SECRET_CASES: list[tuple[Path, Any]] = [
 @pytest.mark.parametrize(
     ("path", "value"), NON_SECRET_CASES, ids=[".".join(map(str, path)) for path, _ in NON_SECRET_CASES]
 )
-def test_non_credential_is_shown(mask_change: MaskChange, path: Path, value: Any) -> None:
+def test_non_credential_is_shown(mask_change: MaskChange, path: PropertyPath, value: Any) -> None:
     assert mask_change(make_record("Test::Thing", {"X": 1}), path, value, state=value).live == value
 
 
@@ -240,7 +240,7 @@ PAIR = {"Name": "password", "Value": "a"}
         "whole Base64 text": (("Data",), base64.b64encode(b"password=Vb27kQe90sLm4431").decode(), True),
     },
 )
-def test_position_decides_what_is_a_credential(path: Path, value: Any, is_masked: bool) -> None:
+def test_position_decides_what_is_a_credential(path: PropertyPath, value: Any, is_masked: bool) -> None:
     masked = mask_credentials(value, path, "AWS::ApiGateway::ApiKey", lambda _: "<mask>")
     assert (masked != value) is is_masked
     assert ("<mask>" in str(masked)) is is_masked
@@ -257,5 +257,5 @@ def test_position_decides_what_is_a_credential(path: Path, value: Any, is_masked
         "new element beside a secret": (("Options", 1, "Value"), None, [PAIR], True),
     },
 )
-def test_path_into_a_pair(path: Path, parent: Any, siblings: Any, is_secret: bool) -> None:
+def test_path_into_a_pair(path: PropertyPath, parent: Any, siblings: Any, is_secret: bool) -> None:
     assert is_in_secret_pair(path, parent, siblings) is is_secret

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.secrets.output.declaration_hashes import hash_declaration, hash_value
 from tests.support.scanners import make_record
 from tests.support.tables import table
@@ -30,7 +30,7 @@ CODE = {"ZipFile": "password=Vb27kQe90sLm4431"}
         "other credential": (make_function(Password="guessable"), ("Password",), "***"),
     },
 )
-def test_hash_covers_the_declared_part(record: ResourceState, path: Path, declared: Any) -> None:
+def test_hash_covers_the_declared_part(record: ResourceState, path: PropertyPath, declared: Any) -> None:
     assert hash_declaration(record, path) == hash_value(declared)
 
 
@@ -44,5 +44,5 @@ def test_hash_covers_the_declared_part(record: ResourceState, path: Path, declar
         "unknown type": (make_record("Test::Thing"), ("A",)),
     },
 )
-def test_undeclared_value_has_no_hash(record: ResourceState, path: Path) -> None:
+def test_undeclared_value_has_no_hash(record: ResourceState, path: PropertyPath) -> None:
     assert hash_declaration(record, path) == ""

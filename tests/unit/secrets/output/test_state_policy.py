@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.state_policy import check_state_write
 from tests.support.scanners import make_record
@@ -44,7 +44,7 @@ def test_secret_path_is_not_overwritten(record: ResourceState, is_refused: bool)
         "known secret": (("A",), "a", SECRET, True),
     },
 )
-def test_secret_is_not_written(path: Path, current: Any, value: Any, is_refused: bool) -> None:
+def test_secret_is_not_written(path: PropertyPath, current: Any, value: Any, is_refused: bool) -> None:
     redactor = Redactor()
     redactor.add(SECRET)
     assert bool(check_state_write(make_record("Test::Thing"), path, current, value, redactor)) is is_refused

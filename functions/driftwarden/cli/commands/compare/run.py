@@ -22,7 +22,7 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import (
     ABSENT,
     Outcome,
-    Path,
+    PropertyPath,
     ResourceState,
     SourceKind,
     StackRef,
@@ -218,7 +218,7 @@ def _get_object(request: Mapping[str, Any], key: str) -> Mapping[str, Any]:
     return value
 
 
-def _parse_paths(value: Any) -> Iterator[Path]:
+def _parse_paths(value: Any) -> Iterator[PropertyPath]:
     if not isinstance(value, list):
         return
     for leaf in value:

@@ -19,7 +19,7 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult, StackReport
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path, matches_path
-from driftwarden.core.model import Outcome, Path, StackRef
+from driftwarden.core.model import Outcome, PropertyPath, StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
@@ -204,14 +204,14 @@ def _list_missed_paths(report: StackReport, only: ResourceSelector, jobs: Sequen
 
 
 def _may_still_differ(
-    report: StackReport, resource: ResourceResult, path: Path, jobs: Sequence[RevertJob]
+    report: StackReport, resource: ResourceResult, path: PropertyPath, jobs: Sequence[RevertJob]
 ) -> bool:
     """Return whether a selected path may have a finding that no job reverts."""
     drifted = [finding.path for finding in report.findings if finding.logical_id == resource.logical_id]
     in_same_property = [found for found in drifted if matches_path(path[:1], found)]
     selected = {found for found in in_same_property if matches_path(path, found)}
     if selected:
-        reverted: set[Path] = set()
+        reverted: set[PropertyPath] = set()
         for job in jobs:
             if job.logical_id == resource.logical_id:
                 reverted.update(job.paths)

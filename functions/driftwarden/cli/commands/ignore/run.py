@@ -29,7 +29,7 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Path, SeverityLevel
+from driftwarden.core.model import PropertyPath, SeverityLevel
 from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.reports.description import Entry
@@ -187,7 +187,7 @@ def _format_rule(
     # An alert has the level that an override has set, but a rule needs the built-in one.
     if not limit.is_at_least(role_level or finding.severity.level):
         level = limit
-    path: Path = finding.path
+    path: PropertyPath = finding.path
     if _is_in_address_list(finding):
         path = path[:1]
         session.out.print_line(

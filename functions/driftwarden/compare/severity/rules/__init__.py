@@ -17,7 +17,7 @@ from driftwarden.compare.severity.rules import (
     public,
     watched,
 )
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 
 RULES: Final = (
     *public.RULES,
@@ -39,6 +39,6 @@ def get_severity_rules(resource_type: str) -> tuple[BuiltinRule, ...]:
 
 
 @lru_cache(maxsize=4096)
-def get_rules_for_path(resource_type: str, path: Path) -> tuple[BuiltinRule, ...]:
+def get_rules_for_path(resource_type: str, path: PropertyPath) -> tuple[BuiltinRule, ...]:
     """Return the built-in rules for a leaf path, in which list indexes are `*`."""
     return tuple(rule for rule in get_severity_rules(resource_type) if rule.matches_path(path))

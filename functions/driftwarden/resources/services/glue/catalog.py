@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
@@ -42,7 +42,7 @@ _PARAMETERS: Final = (
     "skip.header.line.count",
     "typeOfData",
 )
-_METADATA: Final[tuple[Path, ...]] = (
+_METADATA: Final[tuple[PropertyPath, ...]] = (
     *(("Parameters", name) for name in _PARAMETERS),
     *(("StorageDescriptor", "Parameters", name) for name in _PARAMETERS),
     *(
@@ -52,7 +52,7 @@ _METADATA: Final[tuple[Path, ...]] = (
     ("StorageDescriptor", "SerdeInfo", "Parameters"),
     ("StorageDescriptor", "SerdeInfo", "SerializationLibrary"),
 )
-_COLUMNS: Final[tuple[Path, ...]] = (("StorageDescriptor", "Columns"), ("PartitionKeys",))
+_COLUMNS: Final[tuple[PropertyPath, ...]] = (("StorageDescriptor", "Columns"), ("PartitionKeys",))
 
 
 def _build_catalog_params(**fields: str) -> Callable[[ResourceRead], Any]:

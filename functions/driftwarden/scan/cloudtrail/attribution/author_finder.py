@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, shift_timestamp
-from driftwarden.core.model import Path, ResourceState, SourceKind, StackRef, StackState
+from driftwarden.core.model import PropertyPath, ResourceState, SourceKind, StackRef, StackState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.property_paths import get_value
 from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, Writer
@@ -60,7 +60,7 @@ class _Subject(NamedTuple):
     """A property of a resource. An empty path stands for the resource's deletion."""
 
     logical_id: str
-    path: Path
+    path: PropertyPath
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -100,14 +100,14 @@ class AuthorFinder:
             return self._look_up(subject, query, self._list_callers(subject, query), seen_at)
         return self.refresh(finding.logical_id, finding.path, author, self.now)
 
-    def find_new(self, logical_id: str, path: Path, value: Any) -> Author:
+    def find_new(self, logical_id: str, path: PropertyPath, value: Any) -> Author:
         """Return the author of a redacted value that the last scan of its resource did not show."""
         subject = _Subject(logical_id, path)
         after = self.history.get_read_time(logical_id)
         query = build_query(path, value, None, after=after, seen_at=self.now)
         return self._look_up(subject, query, self._list_callers(subject, query), self.now)
 
-    def refresh(self, logical_id: str, path: Path, author: Author, last_seen: str) -> Author:
+    def refresh(self, logical_id: str, path: PropertyPath, author: Author, last_seen: str) -> Author:
         """Repeat the lookup of an earlier scan, unless its result is final.
 
         Args:
@@ -289,7 +289,7 @@ class AuthorFinder:
             trail_record for trail_record in trail_records if get_field(trail_record, "eventTime") > start
         ]
 
-    def _is_deploy(self, trail_record: TrailRecord, resource: ResourceState, path: Path) -> bool:
+    def _is_deploy(self, trail_record: TrailRecord, resource: ResourceState, path: PropertyPath) -> bool:
         """Return whether a write is part of the stack's last deploy, or of one before it."""
         if get_field(trail_record, "eventTime") > _get_deployment_time(self.state):
             return False

@@ -13,7 +13,7 @@ from enum import Enum, auto
 from typing import Any, Final
 
 from driftwarden.compare.rules.elements import get_property, has_ordered_elements
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_fields, iter_strings
 from driftwarden.findings.model.author import AuthorQuery
 from driftwarden.resources.registry import find_parent_type
@@ -68,7 +68,9 @@ class Effect(Enum):
     UNRELATED = auto()
 
 
-def find_effect(trail_record: TrailRecord, resource: ResourceState, path: Path, query: AuthorQuery) -> Effect:
+def find_effect(
+    trail_record: TrailRecord, resource: ResourceState, path: PropertyPath, query: AuthorQuery
+) -> Effect:
     """Return what a successful write did to the property at `path`, compared with the queried value.
 
     An empty path stands for the deletion of the resource.
@@ -93,7 +95,7 @@ def find_effect(trail_record: TrailRecord, resource: ResourceState, path: Path, 
     return _find_property_effect(trail_record, declaration, path, query)
 
 
-def may_write(event_name: str, resource_type: str, path: Path) -> bool:
+def may_write(event_name: str, resource_type: str, path: PropertyPath) -> bool:
     """Return whether an operation can have changed a property, if its request is unknown."""
     operation = get_operation_name({"eventName": event_name})
     declaration = get_declaration_or_empty(resource_type)
@@ -119,7 +121,7 @@ def _rate_deletion(operation: str, declaration: ResourceType) -> Effect:
 
 
 def _find_property_effect(
-    trail_record: TrailRecord, declaration: ResourceType, path: Path, query: AuthorQuery
+    trail_record: TrailRecord, declaration: ResourceType, path: PropertyPath, query: AuthorQuery
 ) -> Effect:
     """Return the effect of a readable request that is known to be for the resource."""
     request = trail_record["requestParameters"]
@@ -145,7 +147,7 @@ def _find_property_effect(
     return Effect.HIDDEN_VALUE
 
 
-def _hides_property(request: Mapping[str, Any], path: Path) -> bool:
+def _hides_property(request: Mapping[str, Any], path: PropertyPath) -> bool:
     """Return whether CloudTrail masked a part of a request, or emptied it, like a function's variables."""
     fields = {key.lower(): value for key, value in request.items()}
     return fields.get(str(path[0]).lower()) == {} or any(
@@ -186,7 +188,7 @@ def _has_other_policy(request: Any, query: AuthorQuery) -> bool:
 
 
 def _rate_element(
-    trail_record: TrailRecord, declaration: ResourceType, path: Path, query: AuthorQuery
+    trail_record: TrailRecord, declaration: ResourceType, path: PropertyPath, query: AuthorQuery
 ) -> Effect:
     """Rate a write to the tags, list or child collection that the queried element is in."""
     operation = get_operation_name(trail_record)
@@ -212,14 +214,14 @@ def _rate_element(
     return Effect.SAME_VALUE
 
 
-def _adds_child(operation: str, declaration: ResourceType, path: Path) -> bool:
+def _adds_child(operation: str, declaration: ResourceType, path: PropertyPath) -> bool:
     parent = find_parent_type(declaration.name)
     if parent is None:
         return False
     return any(item.name == path[0] and item.created_by == operation for item in parent.children)
 
 
-def _rate_operation(trail_record: TrailRecord, declaration: ResourceType, path: Path) -> Effect:
+def _rate_operation(trail_record: TrailRecord, declaration: ResourceType, path: PropertyPath) -> Effect:
     """Rate a record that does not name the property, by what the type declares about its operation.
 
     An operation that is known to write the property may have reset it by omission. The exception is one that

@@ -14,7 +14,7 @@ from driftwarden.compare.canonical.arns import normalize_account_principal
 from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.compare.canonical.policy import PRINCIPAL_ELEMENTS, SET_ELEMENTS
 from driftwarden.compare.rules.elements import unwrap_pair
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import iter_fields, iter_leaves
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.findings.model.author import AuthorQuery
@@ -25,7 +25,7 @@ _MAX_TERMS: Final = 50
 _STATEMENT_FIELDS: Final = ("Effect", "Condition", *PRINCIPAL_ELEMENTS, *SET_ELEMENTS)
 
 
-def build_query(path: Path, live: Any, expected: Any, *, after: str, seen_at: str) -> AuthorQuery:
+def build_query(path: PropertyPath, live: Any, expected: Any, *, after: str, seen_at: str) -> AuthorQuery:
     """Return the query for the author of a value. See `AuthorQuery` for the times.
 
     Args:
@@ -54,7 +54,7 @@ def build_query(path: Path, live: Any, expected: Any, *, after: str, seen_at: st
     return replace(query, scalar_hashes=tuple(sorted(hashes)), is_scalar=is_scalar(live))
 
 
-def _hash_key_parts(path: Path, element: Any) -> tuple[str, ...]:
+def _hash_key_parts(path: PropertyPath, element: Any) -> tuple[str, ...]:
     """Return `AuthorQuery.key_parts`. A path ends with an element's key, such as `tcp:22:0.0.0.0/0`."""
     if not path[1:]:
         return ()
@@ -69,7 +69,7 @@ def _hash_key_parts(path: Path, element: Any) -> tuple[str, ...]:
     return tuple(sorted(map(hash_shown_value, parts)))
 
 
-def _add_terms(query: AuthorQuery, path: Path, live: Any, expected: Any) -> AuthorQuery:
+def _add_terms(query: AuthorQuery, path: PropertyPath, live: Any, expected: Any) -> AuthorQuery:
     """Return the query with the terms in which the two values differ."""
     live_terms = hash_policy_terms(live, path)
     expected_terms = hash_policy_terms(expected, path)
@@ -108,7 +108,7 @@ def hash_names(value: Any) -> set[str]:
     return hash_terms([value, [key for key, _ in iter_fields(value)]])
 
 
-def hash_policy_terms(value: Any, path: Path = ()) -> set[str]:
+def hash_policy_terms(value: Any, path: PropertyPath = ()) -> set[str]:
     """Hash the terms of all policy statements in a value, which is at `path`."""
     terms = set()
     for steps, scalar in _iter_scalars(value, path):
@@ -119,7 +119,7 @@ def hash_policy_terms(value: Any, path: Path = ()) -> set[str]:
     return terms
 
 
-def _iter_scalars(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+def _iter_scalars(value: Any, path: PropertyPath = ()) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield the scalars of a value with their paths, including those in JSON texts."""
     for steps, leaf in iter_leaves(value, path):
         if is_json(leaf):

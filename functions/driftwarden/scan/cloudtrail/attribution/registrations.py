@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name
 from driftwarden.scan.cloudtrail.attribution.written_values import find_written_value
@@ -57,7 +57,7 @@ class ResourceRevision(NamedTuple):
 
 
 def find_revision(
-    trail_record: TrailRecord, declaration: ResourceType, path: Path
+    trail_record: TrailRecord, declaration: ResourceType, path: PropertyPath
 ) -> ResourceRevision | None:
     """Return the revision to which a record sets the property at `path`, if that property names one."""
     for logged in declaration.logged_values:

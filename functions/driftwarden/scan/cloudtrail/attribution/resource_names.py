@@ -15,7 +15,7 @@ from functools import cache
 from typing import Any, Final
 from urllib.parse import unquote
 
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_leaves, iter_strings
 from driftwarden.resources.spec.identity import classify_id
 from driftwarden.resources.spec.writes import CustomWrite
@@ -91,7 +91,7 @@ def _iter_names(trail_record: TrailRecord, resource: ResourceState) -> Iterator[
             yield from _split_name(text)
 
 
-def _is_other_field(path: Path, resource: ResourceState) -> bool:
+def _is_other_field(path: PropertyPath, resource: ResourceState) -> bool:
     """Return whether a field has free text, or names a resource of another type, as `userName` for a role."""
     fields = [step.lower() for step in path if isinstance(step, str)]
     if any(map(_FREE_TEXT_FIELD.fullmatch, fields)):

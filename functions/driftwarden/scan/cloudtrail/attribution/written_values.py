@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.property_paths import get_value, iter_fields, overlaps
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.logged_values import LoggedValue
@@ -28,7 +28,7 @@ def get_declaration_or_empty(resource_type: str) -> ResourceType:
     return get_declaration(resource_type) or ResourceType(name=resource_type)
 
 
-def find_written_value(trail_record: TrailRecord, declaration: ResourceType, path: Path) -> Any:
+def find_written_value(trail_record: TrailRecord, declaration: ResourceType, path: PropertyPath) -> Any:
     """Return the value that a record sets at a property's path, or a marker.
 
     - ABSENT: The record does not name the property.
@@ -75,7 +75,7 @@ def _read_resolved_value(trail_record: TrailRecord, logged: LoggedValue) -> Any:
     return get_field(trail_record, *logged.resolved_field.split(".")) or requested
 
 
-def _select(value: Any, path: Path) -> Any:
+def _select(value: Any, path: PropertyPath) -> Any:
     """Return the part of a request's value at a path, `OTHER_KEYS`, or UNKNOWN if it is hidden."""
     for depth, step in enumerate(map(str, path), start=1):
         if isinstance(value, list):

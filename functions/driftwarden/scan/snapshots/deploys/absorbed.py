@@ -15,7 +15,7 @@ from typing import Any
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -24,7 +24,10 @@ from driftwarden.secrets.text.references import MASK, iter_tokens
 
 
 def restore_absorbed(
-    deployment: DeploymentSnapshot, paths: Sequence[Path], result: ResourceScanResult, encoder: ValueEncoder
+    deployment: DeploymentSnapshot,
+    paths: Sequence[PropertyPath],
+    result: ResourceScanResult,
+    encoder: ValueEncoder,
 ) -> ResourceState:
     """Return the resource's state as it would be if cdkd had captured no edit at these paths.
 
@@ -63,7 +66,7 @@ def _mask_reference(leaf: Any) -> Any:
 def mark_absorbed(
     item: Difference,
     deployment: DeploymentSnapshot,
-    open_paths: Sequence[Path],
+    open_paths: Sequence[PropertyPath],
     first_read_at: str,
     encoder: ValueEncoder,
 ) -> Difference:

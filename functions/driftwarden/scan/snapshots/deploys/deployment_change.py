@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.rules.elements import get_element, get_property, has_elements, replace_element
 from driftwarden.compare.rules.type_rules import get_type_rules
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder
@@ -32,7 +32,7 @@ from driftwarden.scan.snapshots.values.undeclared_values import is_declared, is_
 
 class _CorrectedValues(NamedTuple):
     undeclared_values: Any
-    corrected_paths: list[Path]
+    corrected_paths: list[PropertyPath]
 
 
 @dataclass(frozen=True)
@@ -97,7 +97,7 @@ class DeploymentChange:
         )
 
     def _remove_open_edits(
-        self, undeclared_values: Any, result: ResourceScanResult, skipped: Sequence[Path]
+        self, undeclared_values: Any, result: ResourceScanResult, skipped: Sequence[PropertyPath]
     ) -> _CorrectedValues:
         """Take the edits of open findings out of `undeclared_values`, so that they are still reported."""
         record = self.encoder.record
@@ -138,8 +138,8 @@ class DeploymentChange:
 
 
 def _list_template_paths(
-    record: ResourceState, result: ResourceScanResult, open_paths: Sequence[Path]
-) -> list[Path]:
+    record: ResourceState, result: ResourceScanResult, open_paths: Sequence[PropertyPath]
+) -> list[PropertyPath]:
     """List the paths at which the template, and no earlier read, supplies the expected value."""
     # A list of attributes, such as a load balancer's, declares only some of them. An open finding at
     # another attribute needs the value that was read, so leave out its list.
@@ -157,7 +157,7 @@ def _list_template_paths(
     return paths
 
 
-def _remove_element_key(resource_type: str, path: Path) -> Path:
+def _remove_element_key(resource_type: str, path: PropertyPath) -> PropertyPath:
     """Return the path of an element's list, and any other path as it is."""
     if has_elements(get_property(resource_type, path[:-1])):
         return path[:-1]

@@ -22,7 +22,7 @@ from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, Path, ResourceState, StackState
+from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, PropertyPath, ResourceState, StackState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
 from driftwarden.scan.resource.pending import apply_pending_values
@@ -96,7 +96,7 @@ class FailureFilter:
     result: ResourceScanResult
     rater: DifferenceRater
     stored: ResourceSnapshot | None = None
-    open_paths: Sequence[Path] = ()
+    open_paths: Sequence[PropertyPath] = ()
     hasher: SecretHasher = lambda _: None
 
     def apply(self) -> ResourceScanResult:
@@ -226,13 +226,13 @@ class FailureFilter:
         revision = identify_failure(self.scanner.state, self.result.record)
         return self._earlier is not None and self._earlier.revision == revision
 
-    def _was_read_twice(self, path: Path) -> bool:
+    def _was_read_twice(self, path: PropertyPath) -> bool:
         """Return whether both an earlier scan and this one have read all of a value."""
         if self._earlier is None or self._is_unread(path):
             return False
         return not any(Gap(path=unread, fixable=True).hides(path) for unread in self._earlier.unread_paths)
 
-    def _is_unread(self, path: Path) -> bool:
+    def _is_unread(self, path: PropertyPath) -> bool:
         return any(gap.fixable and gap.hides(path) for gap in self.result.resource.gaps)
 
     def _hash(self, item: Difference) -> str:

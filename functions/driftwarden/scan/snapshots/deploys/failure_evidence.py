@@ -16,7 +16,7 @@ from driftwarden.compare.rules.blocks import is_deeply_empty
 from driftwarden.compare.rules.elements import get_element, get_property
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
-from driftwarden.core.model import ABSENT, FailedOperation, Path, RecordedVersion
+from driftwarden.core.model import ABSENT, FailedOperation, PropertyPath, RecordedVersion
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -170,5 +170,5 @@ class FailureEvidenceFinder:
         return not (is_omitted and self._has_changed_since_snapshot(item))
 
 
-def _has_difference(result: ResourceScanResult, path: Path) -> bool:
+def _has_difference(result: ResourceScanResult, path: PropertyPath) -> bool:
     return overlaps(path, [item.path for item in result.differences if not item.suppression])

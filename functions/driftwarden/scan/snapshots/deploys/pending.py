@@ -20,7 +20,7 @@ from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import shift_timestamp
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.resources.registry import get_declaration
@@ -57,7 +57,7 @@ class PendingDeploy:
     scanner: ResourceScanner
     encoder: ValueEncoder
     stored: ResourceSnapshot | None
-    open_paths: Sequence[Path]
+    open_paths: Sequence[PropertyPath]
     origins: OriginFinder
 
     def adopt_applied(self, result: ResourceScanResult) -> ResourceSnapshot | None:

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.resources.registry import select_reader
 from driftwarden.scan.resource.hashing import ValueEncoder
@@ -29,8 +29,8 @@ from driftwarden.secrets import MASK
 class EarlierValues(NamedTuple):
     """The values from before the deploy that stay expected, by path."""
 
-    outside_capture: dict[Path, Any]
-    in_capture: dict[Path, Any]
+    outside_capture: dict[PropertyPath, Any]
+    in_capture: dict[PropertyPath, Any]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -40,13 +40,13 @@ class UnexplainedValueFinder:
     old: DeploymentSnapshot
     new: DeploymentSnapshot
     template: TemplateChange
-    open_paths: Sequence[Path]
+    open_paths: Sequence[PropertyPath]
     encoder: ValueEncoder
     result: ResourceScanResult
     context: ComparisonContext
     origins: OriginFinder
 
-    def find(self, template_paths: Sequence[Path]) -> EarlierValues:
+    def find(self, template_paths: Sequence[PropertyPath]) -> EarlierValues:
         """Return the values to keep. At `template_paths`, the template already overrides cdkd's capture."""
         differing = self._list_differing()
         scanner_paths = [path for path in differing if is_outside_capture(self._record, path)]
@@ -63,7 +63,7 @@ class UnexplainedValueFinder:
     def _record(self) -> ResourceState:
         return self.encoder.record
 
-    def _list_differing(self) -> list[Path]:
+    def _list_differing(self) -> list[PropertyPath]:
         """List the paths at which the old and new undeclared values differ."""
         old = self.old.undeclared_values
         new = self.new.undeclared_values
@@ -83,7 +83,7 @@ class UnexplainedValueFinder:
                 comparable.append(path)
         return comparable
 
-    def _list_removed(self) -> list[Path]:
+    def _list_removed(self) -> list[PropertyPath]:
         """List the declared values that cdkd's new capture lacks, if they were captured or reported before.
 
         Someone may have removed them. The new capture alone would suggest that AWS never returns them.
@@ -95,7 +95,7 @@ class UnexplainedValueFinder:
         declared = [path for path in paths if get_value(record.properties, path) is not ABSENT]
         return [path for path in declared if get_value(record.baseline, path) is ABSENT]
 
-    def _iter_unexplained(self, paths: Iterable[Path]) -> Iterator[tuple[Path, Any]]:
+    def _iter_unexplained(self, paths: Iterable[PropertyPath]) -> Iterator[tuple[PropertyPath, Any]]:
         """Yield the earlier value at each of the `paths` that the deploy did not set."""
         for path in paths:
             after_deploy = get_value(self.new.undeclared_values, path)
@@ -107,7 +107,7 @@ class UnexplainedValueFinder:
             if expected != after_deploy:
                 yield path, expected
 
-    def _is_adopted(self, path: Path) -> bool:
+    def _is_adopted(self, path: PropertyPath) -> bool:
         """Return the decision of `find_origin` about a value in a property whose declaration changed."""
         changes = [item for item in self._changes if overlaps(item.path, [path])]
         evidence = DeployEvidence.PROPERTY_CHANGED
@@ -140,7 +140,7 @@ class UnexplainedValueFinder:
         """The real values after the deploy: cdkd's capture, and the read for the rest."""
         return {**(self.result.live or {}), **(self._record.cdkd_capture or {})}
 
-    def _get_earlier_value(self, path: Path) -> Any:
+    def _get_earlier_value(self, path: PropertyPath) -> Any:
         """Return the value that was expected before the deploy: the snapshot's, or else the template's."""
         value = get_value(self.old.undeclared_values, path)
         if value in (ABSENT, MASK):
@@ -164,7 +164,7 @@ class UnexplainedValueFinder:
             return [item for item in value if item in after_deploy]
         return after_deploy
 
-    def _drop_equivalent(self, values: Mapping[Path, Any]) -> dict[Path, Any]:
+    def _drop_equivalent(self, values: Mapping[PropertyPath, Any]) -> dict[PropertyPath, Any]:
         """Keep the earlier values that differ in meaning from cdkd's new capture."""
         if not values:
             return {}
@@ -179,5 +179,5 @@ class UnexplainedValueFinder:
         differing = [change.path for change in (*result.changes, *result.undeclared)]
         return {path: value for path, value in values.items() if overlaps(path, differing)}
 
-    def _has_open_finding(self, path: Path) -> bool:
+    def _has_open_finding(self, path: PropertyPath) -> bool:
         return overlaps(path, self.open_paths)

@@ -16,7 +16,7 @@ from itertools import takewhile
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ResourceResult
-from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Properties, PropertyPath, ResourceState
 from driftwarden.core.policy_copies import is_in_document
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import contains_unknown
@@ -49,8 +49,8 @@ class HiddenChanges:
 
     differences: list[Difference] = field(default_factory=list)
     entries: dict[str, UnresolvedSnapshot] = field(default_factory=dict)
-    hashed_paths: list[Path] = field(default_factory=list)
-    detects_edit: dict[Path, bool] = field(default_factory=dict)
+    hashed_paths: list[PropertyPath] = field(default_factory=list)
+    detects_edit: dict[PropertyPath, bool] = field(default_factory=dict)
 
 
 def find_hidden_changes(
@@ -127,11 +127,11 @@ def _clear_update(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
 
 
 def _add_possibly_hidden(
-    hidden_now: dict[Path, HiddenValue],
+    hidden_now: dict[PropertyPath, HiddenValue],
     result: ResourceScanResult,
     record: ResourceState,
     scanner: ResourceScanner,
-) -> dict[Path, HiddenValue]:
+) -> dict[PropertyPath, HiddenValue]:
     """Also return the values that are known now, but would not be without a request to AWS."""
     values = hidden_now
     if record.without_lookups or get_record_tokens(record):
@@ -152,7 +152,7 @@ def _add_possibly_hidden(
 
 def _index_unknown(
     result: ResourceScanResult, declared: Properties, scanner: ResourceScanner
-) -> dict[Path, HiddenValue]:
+) -> dict[PropertyPath, HiddenValue]:
     """Return the live value at each path where `declared` is unknown."""
     if not contains_unknown(declared):
         return {}
@@ -169,7 +169,7 @@ def excuse_unavailable(
     still noticed, so the gap is no longer marked as `fixable`.
     """
 
-    def is_watched(path: Path) -> bool:
+    def is_watched(path: PropertyPath) -> bool:
         # A gap has list indexes where a hash has the keys of elements, so compare up to the first index.
         start = tuple(takewhile(lambda step: isinstance(step, str), path))
         flags = [flag for other, flag in changes.detects_edit.items() if overlaps(start, [other])]

@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
@@ -51,7 +51,7 @@ class HashChecker:
     encoder: ValueEncoder
     scanner: ResourceScanner
     origins: OriginFinder
-    open_finding_paths: Sequence[Path]
+    open_finding_paths: Sequence[PropertyPath]
     now: str
 
     def check(
@@ -126,7 +126,7 @@ class HashChecker:
             encoder = replace(encoder, baseline=replace(encoder.baseline, mask=None))
         return encoder.is_secret(path, value.change.live)
 
-    def _build_entry(self, path: Path, live_hash: str, since: str) -> UnresolvedSnapshot:
+    def _build_entry(self, path: PropertyPath, live_hash: str, since: str) -> UnresolvedSnapshot:
         return UnresolvedSnapshot(
             expected=live_hash,
             last_seen=live_hash,
@@ -158,10 +158,10 @@ class HashChecker:
             self.encoder.may_match(stored_hash, texts) for texts in (value.undeclared_scalars, value.scalars)
         )
 
-    def _hash_declaration(self, path: Path) -> str:
+    def _hash_declaration(self, path: PropertyPath) -> str:
         record = self.encoder.record
         return hash_declaration(record.without_lookups or record, path)
 
-    def _sum_read_formats(self, path: Path) -> int:
+    def _sum_read_formats(self, path: PropertyPath) -> int:
         """Return a number that changes if a release reads this property, or all ("*"), in a new format."""
         return sum(n for name, n in get_read_formats(self.encoder.record).items() if name in (path[0], "*"))

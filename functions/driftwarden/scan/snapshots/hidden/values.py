@@ -15,7 +15,7 @@ from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.elements import index_elements
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -42,7 +42,7 @@ class HiddenValue(NamedTuple):
 
 def index_hidden_values(
     differ: ResourceDiffer, values: Properties, live_values: Properties | None
-) -> dict[Path, HiddenValue]:
+) -> dict[PropertyPath, HiddenValue]:
     """Return the declared and the live value at each path where `values` is unknown."""
     found = {}
     for path, expected, live in _iter_unresolved(differ, differ.root, values, live_values):
@@ -71,7 +71,7 @@ def is_removed(value: HiddenValue, result: ResourceScanResult) -> bool:
 
 def _iter_unresolved(
     differ: ResourceDiffer, prop: PropertyContext, expected: Any, live: Any
-) -> Iterator[tuple[Path, Any, Any]]:
+) -> Iterator[tuple[PropertyPath, Any, Any]]:
     """Yield (path, expected, live) at the deepest addressable paths that contain an unknown value."""
     if (
         not contains_unknown(expected)
@@ -90,7 +90,7 @@ def _iter_unresolved(
 
 def _iter_elements(
     differ: ResourceDiffer, prop: PropertyContext, expected: Mapping[str, Any], live: Mapping[str, Any]
-) -> Iterator[tuple[Path, Any, Any]]:
+) -> Iterator[tuple[PropertyPath, Any, Any]]:
     """Yield (path, expected, live) for the elements of a keyed list that contain an unknown value.
 
     Those whose key is unknown too are yielded together, at the list's path. Their live value is ABSENT unless

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from driftwarden.compare.rules.elements import get_element, unwrap_pair
 from driftwarden.compare.rules.path_index import PathIndex
-from driftwarden.core.model import Acceptance, Path, StackState
+from driftwarden.core.model import Acceptance, PropertyPath, StackState
 from driftwarden.core.policy_copies import add_target
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import has_masked
@@ -19,13 +19,13 @@ def list_acceptances(state: StackState, result: ResourceScanResult) -> list[Acce
     return [item for item in stored if not item.is_redeclared and item.id not in result.ended_acceptances]
 
 
-def find_accepted_captures(state: StackState) -> dict[str, list[Path]]:
+def find_accepted_captures(state: StackState) -> dict[str, list[PropertyPath]]:
     """Return the paths at which `drift --accept` wrote cdkd's capture, by logical id.
 
     `cdkd drift` expects these values although the template has others. So does `drift` without `--strict`.
 
     """
-    paths: dict[str, list[Path]] = {}
+    paths: dict[str, list[PropertyPath]] = {}
     for name, record in state.records.items():
         if record.cdkd_capture is None:
             continue
@@ -45,7 +45,7 @@ def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
     if not acceptances:
         return
 
-    paths: list[Path] = []
+    paths: list[PropertyPath] = []
     for difference in result.differences:
         paths.append(add_target(difference.path, difference.target))
         paths.append(result.mask_path(difference))

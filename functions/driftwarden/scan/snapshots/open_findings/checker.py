@@ -17,7 +17,7 @@ from driftwarden.core.evidence import Expectation
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.property_paths import overlaps
 from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
@@ -42,7 +42,7 @@ class CheckedResource(NamedTuple):
     """A result with a difference for each unreported finding that stays open, and the paths of those."""
 
     result: ResourceScanResult
-    retained_paths: list[Path]
+    retained_paths: list[PropertyPath]
 
 
 class ResourceLocator:
@@ -167,16 +167,16 @@ class OpenFindingChecker:
                 found.append(OpenFinding(path=path, hashes=seen.parts, expected=seen.expected))
         return found
 
-    def list_open_paths(self, result: ResourceScanResult) -> list[Path]:
+    def list_open_paths(self, result: ResourceScanResult) -> list[PropertyPath]:
         """List the paths of the findings that `list_open` returns for a scanned resource."""
         return [finding.path for finding in self.list_open(result.record.logical_id)]
 
-    def has_finding(self, result: ResourceScanResult, path: Path) -> bool:
+    def has_finding(self, result: ResourceScanResult, path: PropertyPath) -> bool:
         """Return whether an earlier scan reported a value or child of a resource at a path."""
         findings = self._findings.get(result.record.logical_id, ())
         return overlaps(path, [parse_path(finding.path) for finding in findings if finding.path])
 
-    def list_still_open_paths(self, result: ResourceScanResult) -> list[Path]:
+    def list_still_open_paths(self, result: ResourceScanResult) -> list[PropertyPath]:
         """List the paths of a resource's findings that would stay open without a comparison."""
         paths = []
         for finding in self._findings.get(result.record.logical_id, ()):

@@ -24,7 +24,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import ABSENT, UNKNOWN, Outcome, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, Outcome, PropertyPath
 from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher
@@ -149,7 +149,7 @@ class FindingDecider:
         return None
 
     def _is_removed_element(
-        self, result: ResourceScanResult, finding: TrackedFinding, paths: list[Path]
+        self, result: ResourceScanResult, finding: TrackedFinding, paths: list[PropertyPath]
     ) -> bool:
         """Return whether the finding's element is gone, and only the list around it is reported."""
         if any(len(path) >= len(parse_path(finding.path)) for path in paths):

@@ -19,7 +19,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Evidence, Observation
 from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Severity
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, Severity
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -170,7 +170,7 @@ class EvidenceBuilder:
         item: Difference,
         unclaimed: dict[str, TrackedFinding],
         *,
-        masked_path: Path,
+        masked_path: PropertyPath,
         value: Any,
         live_hash: str,
     ) -> _PreviousFinding:
@@ -198,7 +198,7 @@ class EvidenceBuilder:
         return _PreviousFinding()
 
     def _observe(
-        self, result: ResourceScanResult, item: Difference, masked_path: Path, value: Any
+        self, result: ResourceScanResult, item: Difference, masked_path: PropertyPath, value: Any
     ) -> Observation:
         """Record a difference's live and expected value in forms that reveal no secret."""
         record = result.record

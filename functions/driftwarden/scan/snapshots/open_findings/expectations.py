@@ -19,7 +19,7 @@ from typing import Any
 from driftwarden.compare.owners.other_stacks import find_foreign_attachments
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -41,7 +41,7 @@ class ExpectationBuilder:
         self._deployments: dict[str, tuple[DeployStamp, str]] = {}
         self._expectations: dict[Expectation, Expectation] = {}
 
-    def build(self, result: ResourceScanResult, path: Path) -> Expectation:
+    def build(self, result: ResourceScanResult, path: PropertyPath) -> Expectation:
         """Return the expectation at a redacted path. The path is empty for a deleted resource."""
         record = self._records[result.record.logical_id]
         stamp, deployment = self._identify_deploy(record)

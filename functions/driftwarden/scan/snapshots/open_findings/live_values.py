@@ -18,7 +18,7 @@ from driftwarden.core.evidence import Observation
 from driftwarden.core.findings import GapCause, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.model.finding import TrackedFinding
@@ -44,7 +44,7 @@ class LiveValue(NamedTuple):
         is_changed: None if neither the finding's keyed hash nor its unkeyed one can tell.
     """
 
-    path: Path
+    path: PropertyPath
     value: Any
     is_changed: bool | None
 
@@ -54,7 +54,7 @@ class LiveValue(NamedTuple):
         return self.is_changed is False
 
 
-def hash_live_value(hasher: SecretHasher, record: ResourceState, path: Path, value: Any) -> str:
+def hash_live_value(hasher: SecretHasher, record: ResourceState, path: PropertyPath, value: Any) -> str:
     """Return `{key id}:{hash}` for a value, or "" if the value is unknown or there is no key.
 
     The key id is the hash of a fixed text. It shows whether two hashes were made with the same key.
@@ -116,7 +116,7 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
 
 
 def _compare_shown_value(
-    result: ResourceScanResult, finding: TrackedFinding, path: Path, value: Any, *, hash_differs: bool
+    result: ResourceScanResult, finding: TrackedFinding, path: PropertyPath, value: Any, *, hash_differs: bool
 ) -> LiveValue:
     """Compare a value that no hash identified with the finding's, in the form that a report shows."""
     shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
@@ -138,7 +138,7 @@ def is_restored(seen: Observation, live: LiveValue, live_hash: str) -> bool:
     return bool(seen.expected_hash) and seen.expected_hash == live_hash
 
 
-def read_live_value(result: ResourceScanResult, path: Path, kind: Kind) -> Any:
+def read_live_value(result: ResourceScanResult, path: PropertyPath, kind: Kind) -> Any:
     """Return the live value or child at a path, ABSENT, or UNKNOWN if it was not read."""
     if path == (CODE_HASH,):
         return result.code_hash or UNKNOWN
@@ -155,7 +155,7 @@ def read_live_value(result: ResourceScanResult, path: Path, kind: Kind) -> Any:
     return _read_child(result, path)
 
 
-def _is_unread(result: ResourceScanResult, path: Path) -> bool:
+def _is_unread(result: ResourceScanResult, path: PropertyPath) -> bool:
     """Return whether a gap hides the live value, and not only the expected one."""
     expected_gaps = []
     if result.resolved_baseline:
@@ -167,7 +167,7 @@ def _is_unread(result: ResourceScanResult, path: Path) -> bool:
     return False
 
 
-def _read_child(result: ResourceScanResult, path: Path) -> Any:
+def _read_child(result: ResourceScanResult, path: PropertyPath) -> Any:
     parent = find_parent_type(result.record.resource_type)
     if parent is None or result.children is None:
         return ABSENT
@@ -180,7 +180,7 @@ def _read_child(result: ResourceScanResult, path: Path) -> Any:
     return ABSENT
 
 
-def get_enclosing_value(resource_type: str, root: Any, path: Path) -> Any:
+def get_enclosing_value(resource_type: str, root: Any, path: PropertyPath) -> Any:
     """Return the value or element at a path, or else the text or unkeyed list that the path leads into.
 
     Returns:
@@ -201,7 +201,7 @@ def get_enclosing_value(resource_type: str, root: Any, path: Path) -> Any:
     return root
 
 
-def _index_entries(resource_type: str, value: Any, path: Path) -> Mapping[str, Any] | None:
+def _index_entries(resource_type: str, value: Any, path: PropertyPath) -> Mapping[str, Any] | None:
     if isinstance(value, list):
         return index_elements(get_property(resource_type, path), value)
     if isinstance(value, Mapping):
@@ -209,7 +209,7 @@ def _index_entries(resource_type: str, value: Any, path: Path) -> Mapping[str, A
     return None
 
 
-def _iter_masked_paths(result: ResourceScanResult, path: Path) -> Iterator[Path]:
+def _iter_masked_paths(result: ResourceScanResult, path: PropertyPath) -> Iterator[PropertyPath]:
     """Yield the live paths that a path with a masked key can stand for."""
     depth = next(index for index, step in enumerate(path) if MASK in str(step))
     resource_type = result.record.resource_type

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Path
+from driftwarden.core.model import PropertyPath
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.scan.resource.additions import Addition
@@ -37,7 +37,7 @@ def hash_lasting_fields(result: ResourceScanResult, addition: Addition, hasher: 
 
 def find_moved_findings(
     result: ResourceScanResult, findings: Sequence[TrackedFinding], hasher: SecretHasher
-) -> dict[Path, TrackedFinding]:
+) -> dict[PropertyPath, TrackedFinding]:
     """Return the findings of pending children that have another path now, by that path."""
     pending = {
         seen.pending_hash: finding

@@ -19,7 +19,7 @@ from driftwarden.compare.rules.blocks import is_deeply_empty
 from driftwarden.compare.rules.elements import get_element, get_property
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.model.finding import TrackedFinding
@@ -192,7 +192,7 @@ def _has_same_earlier_read(before: Expectation, now: Expectation) -> bool:
     )
 
 
-def _find_initial_value(resource_type: str, live: Properties, path: Path) -> Any:
+def _find_initial_value(resource_type: str, live: Properties, path: PropertyPath) -> Any:
     """Return the value that AWS sets at a path, on its own or as a part of its top-level property."""
     neighbours = get_value(live, path[:-1])
     value = get_property(resource_type, path).get_initial_value(neighbours, live)

@@ -14,7 +14,7 @@ from typing import Any
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.spec.watched import CREATION_MARKER
 from driftwarden.scan.resource.hashing import ValueEncoder, to_display_value
@@ -37,7 +37,7 @@ class AdoptionFilter:
     encoder: ValueEncoder
     context: ComparisonContext
     origins: OriginFinder
-    open_paths: Sequence[Path]
+    open_paths: Sequence[PropertyPath]
 
     def filter_first_read(
         self, deployment: DeploymentSnapshot, replaced: DeploymentSnapshot | None
@@ -127,7 +127,7 @@ def _get_values(deployment: DeploymentSnapshot | None) -> Properties:
     return deployment.undeclared_values or {}
 
 
-def _is_comparable(old: DeploymentSnapshot | None, new: DeploymentSnapshot, path: Path) -> bool:
+def _is_comparable(old: DeploymentSnapshot | None, new: DeploymentSnapshot, path: PropertyPath) -> bool:
     """Return whether `old` would have a value if its resource had had it. It omits what was declared."""
     if old is None or old.undeclared_values is None:
         return False
@@ -140,7 +140,7 @@ def _replace_expected(item: Difference, stored: Any) -> Difference:
     return replace(item, expected=stored, unhashed=unhashed)
 
 
-def _find_stored_path(deployment: DeploymentSnapshot, path: Path) -> Path:
+def _find_stored_path(deployment: DeploymentSnapshot, path: PropertyPath) -> PropertyPath:
     """Return the path of the outermost list around a value, or else its own. A list is stored as a whole."""
     while len(path) > 1 and not isinstance(get_value(deployment.undeclared_values, path[:-1]), Mapping):
         path = path[:-1]

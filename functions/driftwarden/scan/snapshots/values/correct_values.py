@@ -15,7 +15,7 @@ from driftwarden.compare.rules import get_root_context
 from driftwarden.compare.rules.blocks import is_deeply_empty
 from driftwarden.compare.rules.elements import has_elements
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, list_or_empty
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import ValueEncoder
@@ -59,7 +59,7 @@ def _hash_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dict[
 
     for name, value in get_nonempty_values(result).items():
         prop = root.get_child(name)
-        correct: list[tuple[Path, Any]] = []
+        correct: list[tuple[PropertyPath, Any]] = []
         if name not in skipped and not prop.read_only:
             edited = [item.live for item in reported if item.path[0] == name]
             if has_elements(prop):
@@ -116,7 +116,7 @@ def get_nonempty_values(result: ResourceScanResult) -> dict[str, Any]:
     return {name: value for name, value in values.items() if not is_deeply_empty(value)}
 
 
-def _join_hashes(encoder: ValueEncoder, values: Iterable[tuple[Path, Any]]) -> str:
+def _join_hashes(encoder: ValueEncoder, values: Iterable[tuple[PropertyPath, Any]]) -> str:
     """Join the hashes of the values without a secret. A path only serves to recognize secrets."""
     return " ".join(
         sorted({hash_unordered(value) for path, value in values if not encoder.is_secret(path, value)})

@@ -18,8 +18,8 @@ from driftwarden.compare.rules.elements import (
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import (
-    Path,
     Properties,
+    PropertyPath,
     ResourceState,
     StackState,
     StateOrigin,
@@ -117,7 +117,7 @@ def follow_resources(
     return {**stored, **{name: moved[identity] for name, identity in current.items() if identity in moved}}
 
 
-def select_paths(values: Properties, paths: Sequence[Path]) -> dict[str, Any]:
+def select_paths(values: Properties, paths: Sequence[PropertyPath]) -> dict[str, Any]:
     """Return only the values at `paths`."""
     selected: dict[str, Any] = {}
     for name, value in values.items():
@@ -141,7 +141,7 @@ def merge_values(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, An
 
 
 def replace_undeclared_value(
-    undeclared_values: Properties | None, path: Path, value: Any, encoder: ValueEncoder
+    undeclared_values: Properties | None, path: PropertyPath, value: Any, encoder: ValueEncoder
 ) -> Any:
     """Return the undeclared values with another value or list element at `path`."""
     declared = get_value(encoder.record.properties, path[:-1])
@@ -152,7 +152,7 @@ def replace_undeclared_value(
     return replace_element(encoder.record.resource_type, undeclared_values, path, value)
 
 
-def _iter_parts(prop: PropertyContext, declared: Any) -> Iterator[tuple[Path, Any]]:
+def _iter_parts(prop: PropertyContext, declared: Any) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield the path and content of each part. The path of a list element ends with its key.
 
     A part is what a deploy can change independently: a map entry, a keyed list element, or the plain fields

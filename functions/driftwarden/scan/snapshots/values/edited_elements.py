@@ -17,7 +17,7 @@ from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.changed_fields import NO_INDEX, FieldKind, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom
-from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.scan.resource.hashing import ValueEncoder, replace_hashes_with_unknown
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -91,7 +91,9 @@ def _undo_declared_fields(item: Difference) -> Any:
     return undo_fields(item.expected, item.live, declared)
 
 
-def _add_change(item: Difference, change: Difference | None, changed_paths: Sequence[Path]) -> Difference:
+def _add_change(
+    item: Difference, change: Difference | None, changed_paths: Sequence[PropertyPath]
+) -> Difference:
     if change is None and overlaps(item.path, changed_paths):
         return item  # The change is of the whole list, or of one element, so its fields are elsewhere.
     certain = [field for field in item.fields if field.kind is not FieldKind.UNCERTAIN]

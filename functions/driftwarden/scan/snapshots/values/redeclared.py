@@ -11,7 +11,7 @@ from typing import Any
 
 from driftwarden.compare.rules.elements import get_element, get_property, has_elements
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.hashing import ValueEncoder
@@ -19,7 +19,7 @@ from driftwarden.scan.snapshots.storage.document import OpenFinding
 from driftwarden.secrets import mask_value
 
 
-def record_open_finding(path: Path, difference: Difference, encoder: ValueEncoder) -> OpenFinding:
+def record_open_finding(path: PropertyPath, difference: Difference, encoder: ValueEncoder) -> OpenFinding:
     """Summarize a difference without its secrets. `path` is its redacted path."""
     expected = difference.expected
     live = difference.live
@@ -92,7 +92,7 @@ def restore_open_elements(
     return kept + [e for e in list_or_empty(earlier) if e not in kept]
 
 
-def _get_default(record: ResourceState, path: Path) -> Any:
+def _get_default(record: ResourceState, path: PropertyPath) -> Any:
     """Return the value that a template implies by omitting `path`, or ABSENT if it is unknown."""
     prop = get_property(record.resource_type, path)
     top_level_default = get_property(record.resource_type, path[:1]).get_initial_value(

@@ -19,7 +19,7 @@ from driftwarden.compare.rules.elements import get_property, has_elements
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.keyed_lists import index_entries
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import CREATION_MARKER
@@ -55,7 +55,7 @@ class TemplateChange:
         )
 
         self._resource_type = resource_type
-        self._removed_hashes: dict[Path, str] = {
+        self._removed_hashes: dict[PropertyPath, str] = {
             (name,): old.declarations[name] for name in no_longer_declared
         }
         self._old_fields = old.declared_fields
@@ -69,7 +69,7 @@ class TemplateChange:
             name for name in redeclared - whole if hash_value([name]) in new.parts
         }
 
-    def restore_unchanged_parts(self, path: Path, earlier: Any, after_deploy: Any) -> Any:
+    def restore_unchanged_parts(self, path: PropertyPath, earlier: Any, after_deploy: Any) -> Any:
         """Return the value `after_deploy`, with `earlier` where the declaration is the same.
 
         Removals are trusted, because a deploy can overwrite the whole property.
@@ -90,7 +90,7 @@ class TemplateChange:
                 elements[key] = before[key]
         return list(elements.values())
 
-    def find_removed_boolean(self, path: Path) -> Any:
+    def find_removed_boolean(self, path: PropertyPath) -> Any:
         """Return the boolean that only the old template declared for a property, or ABSENT.
 
         Without it, a property whose default AWS chooses, such as `PubliclyAccessible`, could take any value.
@@ -127,7 +127,7 @@ class TemplateChange:
             return True
         return any((key in self._new_fields) != (key in self._old_fields) for key in keys[:-1])
 
-    def _is_part_unchanged(self, path: Path) -> bool:
+    def _is_part_unchanged(self, path: PropertyPath) -> bool:
         """Return whether a path is in a changed property, but in none of the parts that changed."""
         prefixes = (hash_value(path[: depth + 1]) for depth in range(len(path)))
         return path[0] in self._partly_changed_properties and self._changed_parts.isdisjoint(prefixes)

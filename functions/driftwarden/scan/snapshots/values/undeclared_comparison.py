@@ -20,7 +20,7 @@ from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.pairing import ListIndex
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.resources.registry import list_watched_names
@@ -130,7 +130,7 @@ class UndeclaredComparison:
             changes = self._compare(paths, self._record)
             yield from (item for item in changes if not overlaps(item.path, rejected_paths))
 
-    def _compare(self, paths: Sequence[Path], record: ResourceState) -> Iterator[Difference]:
+    def _compare(self, paths: Sequence[PropertyPath], record: ResourceState) -> Iterator[Difference]:
         """Let the usual comparison judge these paths, so that a mere change of format is not reported."""
         live = {**self._current, **(self._result.live or {})}
         expected = live
@@ -183,7 +183,7 @@ class UndeclaredComparison:
         The stored value is kept. If it already is the edited value, as in a first scan, it is masked.
         Otherwise undoing the edit would be a new finding.
         """
-        path: Path = self._result.mask_path(item.parent or item)
+        path: PropertyPath = self._result.mask_path(item.parent or item)
         while len(path) > 1 and not isinstance(get_value(values, path[:-1]), Mapping):
             path = path[:-1]
         if not path or not is_outside_capture(self._record, path):
@@ -201,7 +201,7 @@ def is_filled_in(
     changes: Sequence[Difference],
     result: ResourceScanResult,
     origins: OriginFinder,
-    open_paths: Sequence[Path],
+    open_paths: Sequence[PropertyPath],
 ) -> bool:
     """Return the decision of `find_origin` about a value that AWS may have filled in."""
     # A finding about a list, or about one of its elements, can be about another field than the new one.
@@ -211,7 +211,7 @@ def is_filled_in(
     return origins.find(result, changes, DeployEvidence.FILLED_IN_BY_AWS, is_reported=is_reported).is_deploy
 
 
-def _iter_unchanged(path: Path, stored: Any, live: Any) -> Iterator[Path]:
+def _iter_unchanged(path: PropertyPath, stored: Any, live: Any) -> Iterator[PropertyPath]:
     """Yield the paths of the innermost live values that are as stored. The order of lists is ignored."""
     if live and isinstance(live, Mapping):
         for name, item in live.items():

@@ -17,7 +17,7 @@ from driftwarden.compare.rules.elements import get_element
 from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.values.kms import is_resolved_alias
 from driftwarden.compare.values.string_rules import allows_version_prefix
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration
@@ -122,11 +122,11 @@ def is_object_list(value: Any) -> bool:
     return isinstance(value, list) and any(isinstance(item, Mapping) for item in value)
 
 
-def is_outside_capture(record: ResourceState, path: Path) -> bool:
+def is_outside_capture(record: ResourceState, path: PropertyPath) -> bool:
     """Return whether cdkd's capture lacks a path's property, or there is no capture."""
     return path[0] not in (record.cdkd_capture or ())
 
 
-def is_declared(record: ResourceState, path: Path) -> bool:
+def is_declared(record: ResourceState, path: PropertyPath) -> bool:
     """Return whether the template has a value or a list element at a path."""
     return get_element(record.resource_type, record.properties, path) is not ABSENT

@@ -11,7 +11,7 @@ from dataclasses import replace
 from driftwarden.compare.declared.stack_tags import add_stack_tags, list_live_stack_tags
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.code_check import CodeCheck
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.scan.resource.code import CODE_HASH
@@ -43,7 +43,7 @@ def follow_deploy(
         marks["follows_update"] = True
     unresolved = {key: entry.model_copy(update=marks) for key, entry in snapshot.unresolved.items()}
 
-    def is_watched(path: Path) -> bool:
+    def is_watched(path: PropertyPath) -> bool:
         is_stored = get_element(record.resource_type, new.undeclared_values, path) is not ABSENT
         is_adopted = any(entry.path == path for entry in snapshot.adopted)
         return is_stored or is_adopted or hash_value(path) in {*unresolved, *snapshot.foreign_policies}
@@ -62,7 +62,7 @@ def follow_replacement(new: ResourceSnapshot, replaced: ResourceSnapshot) -> Res
 
 
 def record_origins(
-    snapshot: ResourceSnapshot, found: Mapping[Path, Origin], result: ResourceScanResult, now: str
+    snapshot: ResourceSnapshot, found: Mapping[PropertyPath, Origin], result: ResourceScanResult, now: str
 ) -> ResourceSnapshot:
     """Store the decisions of this scan. The reason for an edit is kept only while `result` reports it."""
     if not (found or snapshot.origins):
@@ -80,7 +80,7 @@ def record_origins(
 
 
 def forget_values(
-    snapshot: ResourceSnapshot, paths: Sequence[Path], record: ResourceState
+    snapshot: ResourceSnapshot, paths: Sequence[PropertyPath], record: ResourceState
 ) -> ResourceSnapshot:
     """Mask what the scanner stored at these paths, so that undoing the edit there is no new finding."""
     if not snapshot.deployment:
@@ -134,7 +134,7 @@ def follow_stack_tags(
 
 
 def update_read_formats(
-    deployment: DeploymentSnapshot, changed: Sequence[Path], read: Properties, record: ResourceState
+    deployment: DeploymentSnapshot, changed: Sequence[PropertyPath], read: Properties, record: ResourceState
 ) -> DeploymentSnapshot:
     """Store the properties again that this release reads in another format than the snapshot has.
 

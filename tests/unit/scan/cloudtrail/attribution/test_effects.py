@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any, NamedTuple
 
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect, may_write
 from driftwarden.scan.cloudtrail.attribution.queries import build_query
 from driftwarden.scan.cloudtrail.event_sources import get_event_source
@@ -23,7 +23,7 @@ class Change(NamedTuple):
     """A finding of a resource with the physical id `web`."""
 
     kind: str
-    path: Path
+    path: PropertyPath
     live: Any
     expected: Any = ABSENT
 

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.core.errors import ReadError
 from driftwarden.core.evidence import Observation
 from driftwarden.core.findings import Gap, GapCause, Kind
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.findings.model.finding import ConfirmedValue, Revisions
 from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.scan.snapshots.open_findings.live_values import (
@@ -38,7 +38,7 @@ from tests.support.scan.snapshots import (
 from tests.support.scanners import make_record
 
 
-def observe(scan: Scan, path: Path, value: Any) -> Observation:
+def observe(scan: Scan, path: PropertyPath, value: Any) -> Observation:
     return Observation(hash=hash_live_value(HASHER, scan.record, path, value))
 
 
@@ -177,7 +177,7 @@ def test_child_is_read_from_its_collection(kind: str, name: str, read: Any, expe
         (None, ("Text",), None),
     ],
 )
-def test_enclosing_value(root: Any, path: Path, expected: Any) -> None:
+def test_enclosing_value(root: Any, path: PropertyPath, expected: Any) -> None:
     assert get_enclosing_value(QUEUE, root, path) == expected
 
 
