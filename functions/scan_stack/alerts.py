@@ -148,8 +148,11 @@ def _store_outages(
     scope = context.stack.region
     if role_arn:
         scope = role_arn.rpartition("/")[2]
-    health = StackHealth.from_history(history, owner)
-    tracker = OutageTracker([health], scope=scope, now=history.updated_at, is_fleet=False)
+    stacks = []
+    # A partial scan proves no recovery. A history of release 0.9.0 has no faults, even in an outage.
+    if history.faults or not scan.report.document.is_partial:
+        stacks.append(StackHealth.from_history(history, owner))
+    tracker = OutageTracker(stacks, scope=scope, now=history.updated_at, is_fleet=False)
     return locate_account_facts(context.bucket, context.stack, role_arn).store_facts(tracker.track)
 
 

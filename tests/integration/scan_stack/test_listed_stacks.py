@@ -13,6 +13,7 @@ import pytest
 from botocore.exceptions import ClientError, EndpointConnectionError
 
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.fleet.report.rows import build_row
 from runtime.environment import ScannerEnvironment
@@ -36,7 +37,7 @@ from tests.support.notifications.digests import read_digest_page
 
 __all__ = ["memory_environment"]
 
-SHARED_RECORD: Final = f"accounts/{ACCOUNT}/{REGION}.json"
+SHARED_FACTS: Final = f"accounts/{ACCOUNT}/{REGION}.json"
 SECRET: Final = "ghp_" + "Zx81" * 9
 
 
@@ -101,7 +102,7 @@ class TestOutage:
         assert stacks.account.pager.counts == (2, 2)
 
     def test_stacks_alert_by_themselves_without_the_shared_record(self, stacks: ListedStacks) -> None:
-        stacks.account.denied.add(SHARED_RECORD)
+        stacks.account.denied.add(SHARED_FACTS)
         stacks.fail("Shop")
         (alert,) = stacks.scan()
         assert alert["subject"] == f"HIGH [failed] Shop {REGION}: the scan failed (AWS was unavailable)"
@@ -207,6 +208,19 @@ class TestOutage:
         assert SECRET not in str([outputs, stacks.account.objects])
 
 
+def remove_faults_as_in_0_9_0(objects: dict[str, bytes]) -> None:
+    """That release stored no faults in a history, and no revision for the stacks of an outage."""
+    (key,) = (key for key in objects if key.startswith("findings/") and "Shop" in key)
+    history = json.loads(objects[key])
+    del history["faults"]
+    objects[key] = json.dumps(history).encode()
+    shared = json.loads(objects[SHARED_FACTS])
+    (problem,) = shared["problems"]
+    for stack in problem["outage"]["stacks"].values():
+        del stack["revision"]
+    objects[SHARED_FACTS] = json.dumps(shared).encode()
+
+
 class TestUnreadableResources:
     @pytest.mark.parametrize(
         ("error", "fault"),
@@ -232,6 +246,23 @@ class TestUnreadableResources:
             text for text in ("Further stacks", "change that policy", "doctor") if text in end["text"]
         ]
         assert (stacks.scan(), stacks.account.pager.requests) == ([], [])
+
+    @pytest.mark.parametrize("has_event", [False, True])
+    def test_outage_from_before_an_upgrade_neither_ends_nor_alerts_again(
+        self, stacks: ListedStacks, has_event: bool
+    ) -> None:
+        stacks.faults["sqs", ""] = deny()
+        assert list_kinds(stacks.scan("Shop") + stacks.scan("Shop", hours=2)) == ["account new"]
+        remove_faults_as_in_0_9_0(stacks.account.objects)
+        if has_event:
+            touched = [{"logicalId": "Group", "at": format_timestamp(datetime.now(UTC))}]
+            assert (
+                stacks.scan("Shop", hours=0.1, touched=touched, scheduledTime=None, changesQueue="changes")
+                == []
+            )
+        assert stacks.scan("Shop") == []
+        stacks.faults.clear()
+        assert list_kinds(stacks.scan("Shop")) == ["account resolved"]
 
     def test_stacks_that_compare_nothing_page_once(self, stacks: ListedStacks) -> None:
         stacks.faults = {("sqs", ""): deny(), ("ec2", ""): deny()}
@@ -282,7 +313,7 @@ class TestUnreadableResources:
 
     def test_no_output_has_a_secret_from_the_error(self, stacks: ListedStacks) -> None:
         stacks.faults["sqs", ""] = deny(f"for token {SECRET} because no permissions boundary allows it")
-        outputs = [stacks.scan("Shop"), stacks.send_digest(), stacks.account.objects[SHARED_RECORD]]
+        outputs = [stacks.scan("Shop"), stacks.send_digest(), stacks.account.objects[SHARED_FACTS]]
         assert all("token" in str(output) for output in outputs)
         assert SECRET not in str([outputs, stacks.account.objects])
 
@@ -404,7 +435,7 @@ class TestKnownAuthors:
         assert [(alert["stack"], alert["severity"]) for alert in stacks.scan()] == [
             (n, "high") for n in NAMES
         ]
-        assert SHARED_RECORD not in stacks.account.objects
+        assert SHARED_FACTS not in stacks.account.objects
 
     def test_other_scanner_cannot_make_a_high_author_known(self, stacks: ListedStacks) -> None:
         objects = stacks.account.objects
@@ -417,9 +448,9 @@ class TestKnownAuthors:
             for name in ("Billing", "Shop")
         )
         (intruder,) = billing.values()
-        shared = json.loads(objects[SHARED_RECORD])
+        shared = json.loads(objects[SHARED_FACTS])
         shared["sent"]["knownAuthors"] |= dict.fromkeys(shop, intruder)
-        objects[SHARED_RECORD] = json.dumps(shared).encode()
+        objects[SHARED_FACTS] = json.dumps(shared).encode()
 
         stacks.set_port("Shop", "Pipeline", is_open=False)
         assert stacks.scan() == []
@@ -431,9 +462,9 @@ class TestKnownAuthors:
         stacks.set_timeout("Billing", 45, "Tuner")
         stacks.scan()
         stacks.set_timeout("Billing", 30, "OnCall")
-        stacks.account.fault = f"PutObject {SHARED_RECORD}"
+        stacks.account.fault = f"PutObject {SHARED_FACTS}"
         for _ in range(failed_scans):
-            with pytest.raises(DriftwardenError, match=SHARED_RECORD):
+            with pytest.raises(DriftwardenError, match=SHARED_FACTS):
                 stacks.scan()
         stacks.account.fault = ""
         assert stacks.scan() == []
@@ -535,7 +566,7 @@ class ConcurrentScans:
             with self._lock:
                 return self._call_s3(operation, request)
         finally:
-            if request.get("Key") == SHARED_RECORD and not self._thread.has_read:
+            if request.get("Key") == SHARED_FACTS and not self._thread.has_read:
                 self._thread.has_read = True
                 self._barrier.wait(timeout=600)
 
@@ -547,7 +578,7 @@ def test_twenty_scanners_at_once_lose_no_alert_and_open_one_incident(monkeypatch
 
     stacks.fail(*stacks.names)
     assert list_kinds(concurrent.scan()) == ["account new"]
-    assert len(json.loads(stacks.account.objects[SHARED_RECORD])["problems"][0]["outage"]["stacks"]) == 20
+    assert len(json.loads(stacks.account.objects[SHARED_FACTS])["problems"][0]["outage"]["stacks"]) == 20
     assert (concurrent.scan(), len(pager.requests)) == ([], 1)
 
     stacks.fail()

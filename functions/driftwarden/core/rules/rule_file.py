@@ -59,7 +59,6 @@ from driftwarden.core.settings import StringFormat
 from driftwarden.core.text_files import decode_text
 from driftwarden.core.toml_file import find_line, parse_toml
 
-"""How `RuleFile.problem` starts."""
 _CONDITION_KEYS = frozenset({"value", "fields", "absent"})
 
 
