@@ -46,10 +46,13 @@ class ChangeCheck:
             path = format_path(finding.path)
             name = self._get_name(finding.logical_id, path)
             self._names[compute_finding_id(self._stack.id, finding.logical_id, path)] = name
-            if finding.suppression or name in hidden:
+            is_known = self._values.get(name) == self._stack.live[name]
+            if name in hidden and is_known and not finding.suppression:
+                self._settle(name)  # It is known already, and no news once the rules are valid again.
+            elif finding.suppression or name in hidden:
                 self.forget(name)
             elif not (report.during_deployment or finding.awaits_deployment):
-                if self._values.get(name) != self._stack.live[name]:
+                if not is_known:
                     self.unsent.append((name, "set"))
                 self._values[name] = self._stack.live[name]
 
@@ -73,7 +76,7 @@ class ChangeCheck:
             if entry["type"] and entry.get("update") not in (None, "reminder"):
                 name = self._get_name(entry["logicalId"], entry["path"])
                 self._settle(name)
-                if "live" in entry:
+                if "live" in entry or "expected" in entry:  # A removed tag has no live value.
                     self._values[name] = self._stack.live[name]
 
     def record_successful_delivery(self) -> None:
