@@ -107,6 +107,14 @@ def test_end_quotes_the_title_of_its_value(shop: WatchedStack) -> None:
     assert "in Shop: has ended: the delay is 9; a deploy overwrote the edit; found" in digest["text"]
 
 
+def test_end_names_the_policy_that_was_detached(shop: WatchedStack) -> None:
+    title = "additional permissions are granted (AmazonS3FullAccess was added)"
+    lead = "additional permissions are granted"
+    enqueue(build_change(1, action="undone", title=title, summary_lead=lead, summary="it matches again"))
+    (digest,) = run_digest(shop, DAYS[0])
+    assert f"in Shop: has ended: {title}; it matches again;" in digest["text"]
+
+
 def test_deleted_stack_and_its_findings_share_a_line(shop: WatchedStack) -> None:
     enqueue(build_change(1, action="stackDeleted"), build_change(2, action="stackDeleted", path=""))
     (digest,) = run_digest(shop, DAYS[0])

@@ -134,7 +134,10 @@ def _format_summary(lines: Sequence[AlertDigestLine]) -> str:
     first = lines[0]
     summary = shorten_middle(first.summary, _MAX_SUMMARY_LENGTH)
     if first.section == "ends":  # The summary of an end says only why it ended.
-        return describe_ended_edit([line.sentence.title for line in lines], first.counts, summary)
+        titles = [line.sentence.title for line in lines]
+        if len(lines) == 1:  # No line of details follows, so only the sentence can name the property.
+            titles = [first.sentence.text]
+        return describe_ended_edit(titles, first.counts, summary)
     if len(lines) > 1:
         return summarize_edit([line.sentence.title for line in lines])
     names_property = format_property(first.path) in summary
