@@ -106,6 +106,9 @@ class TestListing:
 
     def test_names_with_control_characters_survive_the_listing(self, store: StateStore, put: Put) -> None:
         put("Sh\x1b[31mop\n/us-east-1/state.json")
+        # moto cannot write such a key into the XML of a NoSuchKey error, so the acceptances must exist.
+        acceptances = {"schemaVersion": 2, "stackArn": "", "resources": {}}
+        put("_driftwarden/acceptances/Sh\x1b[31mop\n/us-east-1.json", acceptances)
         (ref,) = store.list_stacks()
         assert ref.name == "Sh\x1b[31mop\n"
         assert store.load(ref).ref == ref
