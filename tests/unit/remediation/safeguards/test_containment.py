@@ -176,6 +176,20 @@ CONTAINMENT: dict[str, Case] = {
     ),
     "logs kept longer": ("Logs::LogGroup", "RetentionInDays", 7, 365),
 }
+WITHOUT_WARNING = {
+    "webhook rotated",
+    "passphrase rotated",
+    "parameter rotated",
+    "origin header rotated",
+    "launches suspended",
+    "read-only mode",
+    "kill switch set",
+    "short credential rotated",
+    "sign-up closed",
+}
+"""Steps whose revert only restores an expected value of unknown effect. The other 37 have a warning."""
+WITHOUT_WARNING_IF_CAPTURED = {*WITHOUT_WARNING, "kill switch added", "user blocked"}
+"""With a capture, the absence of a variable is an expected value too."""
 ORDINARY: dict[str, Case] = {
     "timeout": ("Lambda::Function", "Timeout", 3, 60),
     "log level": ("Lambda::Function", VARIABLES, {"LOG_LEVEL": "info"}, {"LOG_LEVEL": "debug"}),
@@ -221,8 +235,11 @@ class TestRequestForStack:
     @pytest.mark.parametrize("name", CONTAINMENT)
     def test_containment_is_marked_if_requested_by_id(self, name: str, has_capture: bool) -> None:
         plan = plan_findings(scan_case(CONTAINMENT[name], has_capture=has_capture))
-        effects = " ".join(describe_effects(item) for _, item in plan.list_items())
-        assert list_plan_warnings(plan) or "effect on access and data is not known" in effects
+        if name in (WITHOUT_WARNING_IF_CAPTURED if has_capture else WITHOUT_WARNING):
+            effects = " ".join(describe_effects(item) for _, item in plan.list_items())
+            assert "effect on access and data is not known" in effects
+        else:
+            assert list_plan_warnings(plan)
 
     @pytest.mark.parametrize("name", ORDINARY)
     def test_ordinary_edit_has_no_warning(self, name: str, has_capture: bool) -> None:
