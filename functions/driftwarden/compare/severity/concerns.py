@@ -27,19 +27,38 @@ class Mark(StrEnum):
     RESTARTS = "RESTARTS"
 
 
+class ConcernKind(StrEnum):
+    """The evidence for a concern.
+
+    Attributes:
+        KNOWN: A severity rule, a safeguard or the resource's type says what the write does.
+        DATA_LOSS: The write deletes data, or a value of which no copy is kept.
+        GUESS: A name or a value suggests that the edit was containment, such as a limit that was lowered.
+        UNKNOWN: Nothing suggests that, but nothing shows that the write is harmless.
+    """
+
+    KNOWN = "known"
+    DATA_LOSS = "dataLoss"
+    GUESS = "guess"
+    UNKNOWN = "unknown"
+
+
 class Concern(NamedTuple):
     """Why a write needs its finding's id. `reason` names no value, and can follow "because"."""
 
     reason: str
     mark: Mark | None = None
+    kind: ConcernKind = ConcernKind.KNOWN
 
     @property
     def rank(self) -> int:
         """Sort order: by mark, and then a known effect before an unknown one."""
-        return [*Mark, None].index(self.mark) + (self == UNKNOWN_EFFECT)
+        return [*Mark, None].index(self.mark) + (self.kind is ConcernKind.UNKNOWN)
 
 
-UNKNOWN_EFFECT: Final = Concern("the revert's effect on access and data is not known")
+UNKNOWN_EFFECT: Final = Concern(
+    "the revert's effect on access and data is not known", kind=ConcernKind.UNKNOWN
+)
 UNREAD_GROUP: Final = Concern("the group's policies may deny access")
 
 

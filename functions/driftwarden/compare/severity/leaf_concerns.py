@@ -15,6 +15,7 @@ from driftwarden.compare.severity.concerns import (
     UNKNOWN_EFFECT,
     UNREAD_GROUP,
     Concern,
+    ConcernKind,
     Mark,
     build_concern,
 )
@@ -58,7 +59,7 @@ _INCIDENT: Final = re.compile(r"(?i)quarantin|isolat|incident|forensic|compromis
 _REPLACES_ACCESS: Final = Concern(
     "the revert replaces a role, a network or another access control", Mark.REOPENS_ACCESS
 )
-_SWITCHES_ON: Final = Concern("the revert switches something back on")
+_SWITCHES_ON: Final = Concern("the revert switches something back on", kind=ConcernKind.GUESS)
 _ADMITS_CALLERS: Final = compile_words(
     "key user certificate credentials? access anchor profile authorizer distribution accelerator endpoint "
     "work_group throttl[a-z]* limit quota concurren[a-z]* connections weight validity session"
@@ -172,7 +173,10 @@ def _check_switch(write: LeafChange, resource_type: str) -> Concern:
         return UNKNOWN_EFFECT
     if "*" in write.path:
         return UNKNOWN_EFFECT  # AWS fills each list element with such values.
-    return Concern("the revert removes a setting that is off or zero, and whose default is not known")
+    return Concern(
+        "the revert removes a setting that is off or zero, and whose default is not known",
+        kind=ConcernKind.GUESS,
+    )
 
 
 def _check_setting(write: LeafChange, resource_type: str) -> Concern | None:
@@ -189,7 +193,7 @@ def _check_setting(write: LeafChange, resource_type: str) -> Concern | None:
             return _build_restart_concern(write, resource_type)
         return _check_switch(write, resource_type)
     if is_limit and not (triggers.decreases | triggers.becomes_set)(before, after):
-        return Concern("the revert raises or removes a limit")
+        return Concern("the revert raises or removes a limit", kind=ConcernKind.GUESS)
 
     is_text = is_name(after)
     # A list element or a keyword that is put back can enable a feature, such as a table's stream.

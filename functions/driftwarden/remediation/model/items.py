@@ -6,7 +6,7 @@ from typing import Any, NamedTuple, Self
 
 from pydantic import Field, PrivateAttr
 
-from driftwarden.compare.severity.concerns import Mark
+from driftwarden.compare.severity.concerns import ConcernKind, Mark
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, parse_printed_path
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -77,7 +77,8 @@ class PlanItem(ExtensibleModel):
     `effects` are the consequences of the write that need no warning.
     `warnings` are the reasons of its warning that have no severity. The plan's `risks` are the others.
     `safeguard` says why the item is applied only if its own path is selected.
-    `concern` says why a gate request for a stack leaves it out. `dependents` are applied with the item.
+    `concern` says why a gate request for a stack leaves it out, and `concernKind` on what evidence.
+    `dependents` are applied with the item.
     `follow_ups` are the steps, each ending in its command, without which the item does not take effect.
     """
 
@@ -96,6 +97,7 @@ class PlanItem(ExtensibleModel):
     warnings: tuple[str, ...] = ()
     safeguard: str = ""
     concern: str = ""
+    concern_kind: ConcernKind | None = None
     reopens_access: bool = False
     restarts: bool = False
     dependents: tuple[DependentChange, ...] = ()

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, UNREAD_GROUP, Concern, Mark
+from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, UNREAD_GROUP, Concern, ConcernKind, Mark
 from driftwarden.compare.severity.policies import extract_statements
 from driftwarden.compare.severity.revert_concerns import iter_concerns
 from driftwarden.core.difference import Difference
@@ -27,7 +27,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import SnapshotComparer
 
-_LOSES_DATA: Final = Concern("the revert loses data")
+_LOSES_DATA: Final = Concern("the revert loses data", kind=ConcernKind.DATA_LOSS)
 _ACCESS_TAG_RULE: Final = "C-TAGABAC"
 """The severity rule for a tag on which access control or backups depend."""
 
@@ -74,8 +74,8 @@ class ResourceChecks:
             return True
         # Any value with a concern, such as code or a trust anchor, can give access if it is written.
         is_written = difference.expected is not ABSENT
-        concerns = (item for item in self._iter_concerns(write, difference) if item != _LOSES_DATA)
-        return any(is_written or item.mark for item in concerns)
+        concerns = self._iter_concerns(write, difference)
+        return any(is_written or item.mark for item in concerns if item.kind is not ConcernKind.DATA_LOSS)
 
     def find_concern(self, write: ItemWrite, safeguards: Sequence[Safeguard]) -> Concern | None:
         """Return the most important concern about a write, if it has any."""

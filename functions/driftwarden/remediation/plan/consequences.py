@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from driftwarden.compare.rules.elements import get_property
-from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, Concern
+from driftwarden.compare.severity.concerns import Concern, ConcernKind
 from driftwarden.compare.severity.risks import classify_update
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
@@ -95,9 +95,9 @@ def assess_write(
         or any(item.level for item in warnings)
         or any(item.reopens_access for item in safeguards)
     )
-    if concern == UNKNOWN_EFFECT and not (is_removal or effects):
+    if concern and concern.kind is ConcernKind.UNKNOWN and not (is_removal or effects):
         # The write only restores a declared value that is not known to matter, such as a variable.
-        effects.append(UNKNOWN_EFFECT.reason)
+        effects.append(concern.reason)
     elif concern and not is_explained:
         reasons.append(Reason(concern.reason))
     # A mismatch is about the finding, so it is a plain sentence if the write has a reason of its own.

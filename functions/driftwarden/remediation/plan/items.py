@@ -196,7 +196,8 @@ class ItemBuilder:
         if write.change.is_owner_unknown:
             fields["is_owner_unknown"] = True
         if concern := consequences.concern:
-            fields.update(concern=concern.reason, reopens_access=concern.mark is Mark.REOPENS_ACCESS)
+            fields.update(concern=concern.reason, concern_kind=concern.kind)
+            fields["reopens_access"] = concern.mark is Mark.REOPENS_ACCESS
             if concern.mark is Mark.RESTARTS:
                 fields["restarts"] = True
         return fields

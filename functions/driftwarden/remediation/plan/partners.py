@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
-from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT
+from driftwarden.compare.severity.concerns import ConcernKind
 from driftwarden.core.errors import PublishError
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Finding, SuppressionKind
@@ -256,6 +256,7 @@ def _check_write(partner: Partner, trial: PlanIndex) -> str:
     if not trial.undoes(partner.requested):
         return REQUEST_REFUSED
     guard = item.safeguard or item.concern
-    if not guard or (partner.is_coupled and guard == UNKNOWN_EFFECT.reason):
+    is_only_unknown = item.concern_kind is ConcernKind.UNKNOWN and not item.safeguard
+    if not guard or (partner.is_coupled and is_only_unknown):
         return ""
     return f"it needs a request of its own ({guard})"
