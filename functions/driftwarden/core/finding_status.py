@@ -42,6 +42,14 @@ class ChangeActor:
         return " or ".join((self.name, *self.others))
 
     @property
+    def request_id(self) -> str:
+        """The `eventID` of the CloudTrail record, or "" if another request may have set the value."""
+        event_id = self.url.rpartition("/")[2]
+        if self.certainty == "resource only" or "*" in event_id:  # A mask could stand for several ids.
+            return ""
+        return event_id
+
+    @property
     def summary(self) -> str:
         """The names with any doubt, such as `probably alice (role Admin)` or `possibly alice or bob`."""
         return _QUALIFIERS[self.certainty] + self.names

@@ -10,9 +10,8 @@ import json
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Final
+from typing import Final, NamedTuple
 
-from driftwarden.compare.severity.revert_concerns import is_plain_weakening
 from driftwarden.core.advice import (
     DEFAULT_DEPLOYMENT,
     PROPOSED_RULE_FILE,
@@ -40,13 +39,25 @@ from driftwarden.reports.next_steps import (
 from driftwarden.secrets import MASK
 
 MAX_ADVISED_FINDINGS: Final = 3
-_MAX_REVERTED_FINDINGS: Final = 20
 _MAX_LOCATION_LENGTH: Final = 100
 _REVERT_REASON: Final = "undo drift"
 _SUPPRESS_REASONS: Final = {"accept": "intended change", "ignore": "changed by another tool"}
 _DRIFTWARDEN: Final = ManagingTool(
     "Driftwarden", "", "It never reverts its own stacks, so restore the value by hand"
 )
+
+
+class Offer(NamedTuple):
+    """The ids that the commands for an edit name, starting with the leading finding's (see `offers.py`).
+
+    A command that is not offered for the leading finding has none.
+    """
+
+    reverted: Sequence[str] = ()
+    accepted: Sequence[str] = ()
+
+
+_NO_OFFER: Final = Offer()
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,14 +129,6 @@ class StackCommands:
             return "A revert cannot restore this. The details say how to recover it"
         return ""
 
-    def select_reverted(self, findings: Sequence[Finding]) -> list[Finding]:
-        """Return the findings of one edit that a single offered revert may cover.
-
-        An id lifts the gate's guard against undoing containment, so the edit must be a plain weakening.
-        """
-        first = findings[:_MAX_REVERTED_FINDINGS]
-        return [item for item in first if not self.find_revert_advice(item) and is_plain_weakening(item)]
-
     def can_ignore(self, finding: Finding) -> bool:
         """Return whether to offer `ignore`. Where a rule names a role, anyone else may be an intruder."""
         is_by_named_role = finding.status and finding.status.tool_role in finding.rule_roles
@@ -143,13 +146,14 @@ class StackCommands:
         return self.can_accept(finding) and finding.kind is not Kind.ADDITION and has_template
 
     def iter_alert_steps(
-        self, finding: Finding, *others: str, is_critical: bool = False
+        self, finding: Finding, offer: Offer = _NO_OFFER, *, is_critical: bool = False
     ) -> Iterator[NextStep]:
         """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more.
 
-        The revert also covers the findings with the ids `others`. An alert that `is_critical` does not offer
-        `ignore`: a lasting rule should not be the quickest way to silence a pager.
+        The revert and `accept` also name the further findings of its `offer`. An alert that `is_critical`
+        does not offer `ignore`: a lasting rule should not be the quickest way to silence a pager.
         """
+        others = offer.reverted[1:]
         if advice := self.find_revert_advice(finding):
             yield NextStep(advice)
         elif self.gate:
@@ -160,13 +164,15 @@ class StackCommands:
         else:
             yield NextStep("Revert with your own permissions", self.format_revert(finding, *others))
         if self.can_accept(finding):
-            yield NextStep("Accept", self.format_suppress_command("accept", finding))
+            yield NextStep(
+                "Accept", self.format_suppress_command("accept", finding, others=offer.accepted[1:])
+            )
         if self.can_ignore(finding) and not is_critical:
             yield NextStep("Ignore", self.format_suppress_command("ignore", finding))
         yield NextStep("Details", format_cli_command(self.deployment, "explain", finding.id))
 
     def iter_remediation_steps(
-        self, findings: Sequence[Finding], same_edit: Sequence[str] = ()
+        self, findings: Sequence[Finding], offer: Offer = _NO_OFFER
     ) -> Iterator[NextStep]:
         """Yield the ways to undo or keep the first findings.
 
@@ -176,7 +182,7 @@ class StackCommands:
 
         Args:
             findings: Unsuppressed findings, most important first.
-            same_edit: The ids of findings that are reverted together. Any other command acts on one finding.
+            offer: That of the first finding. Any other command acts on one finding.
         """
         if self.failed_status:
             yield from self._iter_failure_steps(findings)
@@ -191,13 +197,15 @@ class StackCommands:
         if tool and with_commands and not deleted_types:  # The steps for a deletion have the note.
             yield NextStep(tool.note)
         for finding in with_commands[:MAX_ADVISED_FINDINGS]:
+            own_offer = offer if finding is findings[0] else _NO_OFFER
             if finding.severity.is_leaked_key:
                 yield NextStep(REPLACE_LEAKED_KEY)
             elif tool:
-                name = _format_name(finding)
-                yield NextStep(f"To accept {name}", self.format_suppress_command("accept", finding))
+                others = own_offer.accepted[1:]
+                command = self.format_suppress_command("accept", finding, others=others)
+                yield NextStep(f"To accept {_format_name(finding, others)}", command)
             else:
-                yield from self._iter_finding_steps(finding, same_edit)
+                yield from self._iter_finding_steps(finding, own_offer)
 
         revertible = [item for item in with_commands if item.revertible]
         if revertible and self.gate and not tool:
@@ -231,13 +239,8 @@ class StackCommands:
         if not all(finding.severity.is_leaked_key for finding in findings):
             yield NextStep(REPAIR_ADVICE.format(status=self.failed_status))
 
-    def _iter_revert_steps(self, finding: Finding, same_edit: Sequence[str]) -> Iterator[NextStep]:
-        name = _format_name(finding)
-        others = []
-        if finding.id in same_edit:
-            others = [other for other in same_edit if other != finding.id]
-        if others:
-            name += f" and {format_count(len(others), 'more value')}"
+    def _iter_revert_steps(self, finding: Finding, others: Sequence[str]) -> Iterator[NextStep]:
+        name = _format_name(finding, others)
         if self.gate:
             request = format_revert_request(self.gate, finding.id, *others)
             yield NextStep(f"To ask an approver to undo {name}", self._add_profile(request))
@@ -249,18 +252,18 @@ class StackCommands:
         profile = [shlex.quote(option) for option in self.options if option.startswith("--profile=")]
         return " ".join([command, *profile])
 
-    def _iter_finding_steps(self, finding: Finding, same_edit: Sequence[str]) -> Iterator[NextStep]:
+    def _iter_finding_steps(self, finding: Finding, offer: Offer) -> Iterator[NextStep]:
         name = _format_name(finding)
         if finding.revertible:
-            yield from self._iter_revert_steps(finding, same_edit)
+            yield from self._iter_revert_steps(finding, offer.reverted[1:])
         else:
             yield NextStep(f"A revert cannot restore {name}. {_advise_without_revert(finding)}")
         if not finding.path:
             return
-        yield NextStep(
-            "If it is intended, update the template, or accept it",
-            self.format_suppress_command("accept", finding),
-        )
+        text = "If it is intended, update the template, or accept it"
+        if others := offer.accepted[1:]:
+            text += f" and {format_count(len(others), 'more value')}"
+        yield NextStep(text, self.format_suppress_command("accept", finding, others=others))
         if self.can_ignore(finding):
             yield NextStep(
                 "If a tool keeps making this change", self.format_suppress_command("ignore", finding)
@@ -294,9 +297,11 @@ class StackCommands:
         """Return the same command for findings that are known only by their ids."""
         return self._format_drift(ids, ["--revert"])
 
-    def format_suppress_command(self, verb: str, finding: Finding, reason: str = "") -> str:
-        """Return an `accept` or `ignore` command. Both show the change and ask first."""
-        arguments = [verb, finding.id]
+    def format_suppress_command(
+        self, verb: str, finding: Finding, reason: str = "", *, others: Sequence[str] = ()
+    ) -> str:
+        """Return an `accept` or `ignore` command with any further ids. Both show the change and ask first."""
+        arguments = [verb, finding.id, *others]
         if verb == "ignore":
             arguments += self._list_ignore_limits(finding)
         if self.needs_rule_file:
@@ -344,8 +349,11 @@ def _can_suppress(finding: Finding) -> bool:
     return bool(finding.path) and not finding.severity.is_leaked_key
 
 
-def _format_name(finding: Finding) -> str:
-    return shorten(format_location(finding), _MAX_LOCATION_LENGTH)
+def _format_name(finding: Finding, others: Sequence[str] = ()) -> str:
+    name = shorten(format_location(finding), _MAX_LOCATION_LENGTH)
+    if others:
+        name += f" and {format_count(len(others), 'more value')}"
+    return name
 
 
 def _format_input(finding: Finding, *others: str) -> str:

@@ -128,7 +128,8 @@ def format_entry(
     """
     title = f"    {entry.rating}  {entry.title}"
     if verbose:
-        title += f" [{escape_controls(format_rule_ids(entry.findings[0]))}]"
+        rules = "; ".join(dict.fromkeys(map(format_rule_ids, entry.findings)))
+        title += f" [{escape_controls(rules)}]"
     yield StyledLine(title, SEVERITY_STYLES[entry.level])
     for finding in entry.findings:
         yield from format_values(

@@ -46,7 +46,7 @@ def test_covers_the_shown_findings_of_an_edit_that_opened_access(
     assert len(offered) == len(ids) == covered
     assert len({item["stack"] for item in offered}) == 1
     assert all(item["path"] in alert["text"] for item in offered)
-    assert ("leaves 3 more like them open" in alert["text"]) is (count > covered)
+    assert ("leaves 3 more open" in alert["text"]) is (count > covered)
     assert f"revert request {' '.join(ids)} " in json.dumps(chat)
     assert f"accept {ids[0]} --reason" in alert["text"]
 

@@ -25,6 +25,7 @@ from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import ABSENT, Properties, SeverityLevel
 from driftwarden.core.pairing import ListIndex
 from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.spec.siblings import list_or_empty
 
 _CUSTOMER_POLICY: Final = re.compile(r"arn:[\w-]+:iam::\d+:policy/")
@@ -43,18 +44,43 @@ def is_plain_weakening(finding: Finding) -> bool:
         return False
     if not (ACCESS_RULE.match(severity.rule) or _PROTECTION_RULE.match(severity.rule)):
         return False
-    path = remove_target(finding.path)
-    # A finding does not show whether a customer managed policy, or a group that a user joined, denies access.
-    if _CUSTOMER_POLICY.match(str(finding.live)):
+    if _has_unseen_denials(finding):
         return False
     if finding.kind is Kind.ADDITION and not extract_statements(finding.live):
         return severity.rule == "ADD-PUBLIC"
+    return not any(_iter_own_concerns(finding))
+
+
+def may_be_containment(finding: Finding) -> bool:
+    """Return whether to undo a finding may reopen access, restart something or overwrite a secret.
+
+    Unlike `is_plain_weakening`, it does not count an unknown effect, such as that of a function's handler.
+    """
+    if is_plain_weakening(finding):
+        return False
+    has_secret = finding.severity.is_leaked_key or finding.is_masked or has_masked(finding.expected)
+    if has_secret or finding.severity.is_stricter:
+        return True
+    # A finding does not show what a whole resource allows or denies.
+    if not finding.path or finding.kind is Kind.ADDITION or _has_unseen_denials(finding):
+        return True
+    return any(concern != UNKNOWN_EFFECT for concern in _iter_own_concerns(finding))
+
+
+def _has_unseen_denials(finding: Finding) -> bool:
+    """A finding does not show whether a customer managed policy denies access."""
+    return bool(_CUSTOMER_POLICY.match(str(finding.live)))
+
+
+def _iter_own_concerns(finding: Finding) -> Iterator[Concern]:
+    """Yield the concerns about a finding's revert, without the rest of its resource."""
+    path = remove_target(finding.path)
     edit = Difference(path=path, kind=finding.kind, expected=finding.expected, live=finding.live)
     if has_elements(get_property(finding.resource_type, path[:-1])):
         before = [value for value in [edit.expected] if value is not ABSENT]
         after = [value for value in [edit.live] if value is not ABSENT]
         edit = replace(edit, parent=Difference(path=path[:-1], expected=before, live=after))
-    return not any(iter_concerns(edit, finding.resource_type, {}))
+    return iter_concerns(edit, finding.resource_type, {})
 
 
 def iter_concerns(edit: Difference, resource_type: str, live: Properties) -> Iterator[Concern]:

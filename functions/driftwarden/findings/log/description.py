@@ -8,11 +8,12 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, Literal, NamedTuple
 
+from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.findings import UNKNOWN_AUTHOR
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.formatting.truncate import format_json
-from driftwarden.core.grouping import group_by
+from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.log.event import (
     ALREADY_RESTORED,
     SCAN_EVENTS,
@@ -193,7 +194,7 @@ def is_end_by_revert(event: FindingEvent) -> bool:
 
 def describe_events(events: Iterable[FindingEvent]) -> list[EventEntry]:
     """Group events into entries, in the order of each entry's first event."""
-    return [EventEntry(group) for group in group_by(events, _identify_entry).values()]
+    return [EventEntry(group) for group in group_edits(events, _build_edit_key)]
 
 
 def describe_execution(arn: str) -> str:
@@ -208,7 +209,9 @@ def _quote_name(name: str) -> str:
     return format_json(name)
 
 
-def _identify_entry(event: FindingEvent) -> tuple[object, ...]:
-    outcome = (event.event, event.severity, event.actor, event.reason)
+def _build_edit_key(event: FindingEvent) -> EditKey:
+    """The rule is left out, because an entry is one step, which can be for several edits."""
+    outcome = (event.event, event.actor, event.reason)
     details = (event.ignore_rule, event.expires, event.plan_id, event.execution, event.mark)
-    return event.stack_id, event.logical_id, event.occurred_at, outcome, details
+    context = (event.stack_id, event.logical_id, event.occurred_at, outcome, details)
+    return EditKey(context, event.request_id, event.severity or SeverityLevel.LOW, rule="")

@@ -49,6 +49,8 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
         title: What the finding is, such as `versioning is disabled`. Earlier releases wrote none.
         actor: Who made the edit (with any doubt), or who undid, accepted, ignored, requested or decided.
         author: `actor` without its doubt, such as `ann or bob`, if it has any. `certainty` is the doubt.
+        request_id: The `eventID` of that author's request in CloudTrail, if it is known. Earlier releases
+            wrote none.
         ignore_rule: The rule that hides the finding, such as `ignore rule 2 (line 9)`.
         reason: The reason that the person gave, or why the finding or the request ended.
             `attributed` has one only if it names who ended the finding.
@@ -81,6 +83,7 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
     actor: str = ""
     author: str = ""
     certainty: Certainty | None = None
+    request_id: str = ""
     ignore_rule: str = ""
     reason: str = ""
     expires: str = ""

@@ -1,7 +1,7 @@
 """Groups the events of the log into one timeline for each edit.
 
-A finding keeps its id when the same edit is made again, so its events are first split at each end. Findings
-of one resource then share a timeline if they have the same start, severity rule, author and state.
+A finding keeps its id when the same edit is made again, so its events are first split at each end. The
+findings of one edit then share a timeline if they have the same start and state.
 """
 
 from __future__ import annotations
@@ -12,7 +12,9 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
+from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.grouping import group_by
+from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.log.description import is_end_by_revert
 from driftwarden.findings.log.event import SCAN_EVENTS, EventType, FindingEvent
 
@@ -94,21 +96,25 @@ class EditTimeline:
 
 def build_timelines(events: Sequence[FindingEvent]) -> list[EditTimeline]:
     """Put each event of `sort_events` into one timeline. The one with the latest event is first."""
-    edits: dict[object, EditTimeline] = {}
+    keyed = []
     for own in group_by(events, lambda event: (event.stack_id, event.finding_id)).values():
         repeats = Counter[object]()
         for timeline in _split_at_ends(own):
-            key = _identify_edit(timeline)
-            repeats[key] += 1
-            edit = edits.setdefault((key, repeats[key]), timeline)
-            if edit is not timeline:
-                edit.events += timeline.events
+            key = _build_edit_key(timeline)
+            repeats[key.context] += 1
+            keyed.append((key._replace(context=(key.context, repeats[key.context])), timeline))
+
+    edits = []
+    for group in group_edits(keyed, lambda pair: pair[0]):
+        edit, *others = (timeline for _, timeline in group)
+        edit.events += [event for other in others for event in other.events]
+        edits.append(edit)
 
     # A time has only seconds, so it cannot restore the order.
     positions = {id(event): position for position, event in enumerate(events)}
-    for edit in edits.values():
+    for edit in edits:
         edit.events.sort(key=lambda event: positions[id(event)])
-    return sorted(edits.values(), key=lambda edit: positions[id(edit.events[-1])], reverse=True)
+    return sorted(edits, key=lambda edit: positions[id(edit.events[-1])], reverse=True)
 
 
 def _split_at_ends(events: Sequence[FindingEvent]) -> list[EditTimeline]:
@@ -128,10 +134,11 @@ def _split_at_ends(events: Sequence[FindingEvent]) -> list[EditTimeline]:
     return timelines
 
 
-def _identify_edit(timeline: EditTimeline) -> tuple[object, ...]:
+def _build_edit_key(timeline: EditTimeline) -> EditKey:
     first = timeline.events[0]
-    start = (first.occurred_at, first.first_seen, first.rule, first.severity)
     actors = [
         (event.author or event.actor, event.reason) for event in (timeline.made, timeline.closed) if event
     ]
-    return first.stack_id, first.logical_id, start, timeline.state, *actors
+    context = (first.stack_id, first.logical_id, first.occurred_at, first.first_seen, timeline.state, *actors)
+    request_id = timeline.made.request_id if timeline.made else ""
+    return EditKey(context, request_id, first.severity or SeverityLevel.LOW, first.rule)

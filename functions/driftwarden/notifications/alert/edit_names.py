@@ -8,15 +8,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
+from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel
 from driftwarden.notifications.alert.model import AlertDocument, AlertEditNames, AlertFinding
 from driftwarden.notifications.alert.outline import Outline
 from driftwarden.notifications.alert.text import list_shown_blocks
-from driftwarden.notifications.alert.text_entries import MAX_SHOWN_FINDINGS, format_resource_name
+from driftwarden.notifications.alert.text_entries import format_resource_name
 from driftwarden.notifications.causes import EditName, Update
 from driftwarden.notifications.digest.lines import label_stacks
 from driftwarden.reports.description import describe_end, summarize_edit
+from driftwarden.reports.offers import MAX_SHOWN_FINDINGS
 
 _NAMES_PER_LINE: Final = 8
 
@@ -54,7 +56,6 @@ def build_name_fields(outline: Outline, document: AlertDocument, limit: NameLimi
 
 
 def _iter_unshown_edits(outline: Outline, document: AlertDocument) -> Iterator[_NamedEdit]:
-    """Yield one edit for the findings that share a resource, a severity rule and an outcome."""
     shown = _list_shown_findings(document)
     unshown = [
         (update, update.edit_name)
@@ -62,7 +63,7 @@ def _iter_unshown_edits(outline: Outline, document: AlertDocument) -> Iterator[_
         if update.edit_name and (update.edit_name.finding_id, update.change == "transient") not in shown
     ]
     labels = label_stacks(outline.stacks)
-    for same in group_by(unshown, lambda pair: _identify_edit(*pair)).values():
+    for same in group_edits(unshown, lambda pair: _build_edit_key(*pair)):
         update, name = same[0]
         stack = ""
         if outline.is_grouped and update.stack:
@@ -78,9 +79,10 @@ def _list_shown_findings(document: AlertDocument) -> set[tuple[str, bool]]:
     return {(entry.id, entry.update == "transient") for entry in entries if isinstance(entry, AlertFinding)}
 
 
-def _identify_edit(update: Update, name: EditName) -> tuple[object, ...]:
+def _build_edit_key(update: Update, name: EditName) -> EditKey:
     cause = update.cause
-    return update.stack, name.resource.logical_id, cause.level, cause.kind, cause.rule, cause.end
+    context = (update.stack, name.resource.logical_id, name.author, cause.kind, cause.end)
+    return EditKey(context, name.request_id, cause.level, cause.rule)
 
 
 def _describe_title(update: Update, titles: Sequence[str]) -> str:

@@ -28,11 +28,9 @@ from driftwarden.notifications.alert.model import (
     EntryUpdate,
 )
 from driftwarden.notifications.alert.outline import Outline, StackScan
-from driftwarden.notifications.alert.text_entries import (
-    MAX_SHOWN_FINDINGS,
-)
 from driftwarden.notifications.causes import Update
 from driftwarden.reports.document import Notice
+from driftwarden.reports.offers import MAX_SHOWN_FINDINGS
 
 _NO_HISTORY: Final = "The details are missing, because the stack's record of findings could not be read."
 

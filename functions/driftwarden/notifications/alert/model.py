@@ -198,6 +198,9 @@ class AlertDigestLine(JsonModel):
     is_open: bool = Field(default=False, description="One of its findings may still have this severity.")
     author: _Message = ""
     certainty: Certainty | None = Field(default=None, description="The lowest, if the author is known.")
+    request_id: _Name = Field(
+        default="", description="The CloudTrail `eventID` of that value, if it is known."
+    )
     rule: _Name = Field(default="", description="The id of the severity rule, if it is still known.")
     type: _Text = ""
     path: _Text = ""

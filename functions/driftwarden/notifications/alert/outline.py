@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from operator import attrgetter
 
 from driftwarden.core.exit_codes import has_own_gap, is_incomplete
 from driftwarden.core.findings import ResourceResult
@@ -17,6 +18,7 @@ from driftwarden.notifications.alert.ordering import list_stacks, sort_by_cause
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.grouping import UNGROUPED, Grouping, Message
+from driftwarden.reports.description import find_edit
 from driftwarden.reports.document import ScanReport
 
 
@@ -131,18 +133,20 @@ class Outline:
 
     @cached_property
     def leading_siblings(self) -> list[Update]:
-        """The other updates with the resource, the severity rule and the change of the leading one."""
+        """The other updates of the leading finding's edit."""
         leading = self.leading_update
         if leading is None or (first := self.loader.load_finding(leading)) is None:
             return []
-        siblings = []
-        for update in self.updates:
-            if update is leading or (update.stack, update.change) != (leading.stack, leading.change):
-                continue
-            finding = self.loader.load_finding(update)
-            if finding and finding.state is first.state and finding.is_like(first):
-                siblings.append(update)
-        return siblings
+        outcome = attrgetter("stack", "cause.kind", "cause.end")
+        details = []
+        for position, update in enumerate(self.updates):
+            finding = outcome(update) == outcome(leading) and self.loader.load_finding(update)
+            if finding and finding.logical_id == first.logical_id:
+                # A finding's id can occur twice, for two values that are gone.
+                details.append(finding.to_details(str(position)).with_status(finding.status))
+        edit = find_edit(str(self.updates.index(leading)), details)
+        updates = (self.updates[int(item.id)] for item in edit.findings)
+        return [update for update in updates if update is not leading]
 
     @cached_property
     def single_stack_scan(self) -> StackScan | None:

@@ -14,7 +14,6 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.notifications.alert.model import AlertCause, AlertDocument
 from driftwarden.notifications.alert.notes import format_extent
 from driftwarden.notifications.alert.text_entries import (
-    MAX_SHOWN_FINDINGS,
     Block,
     explain_blocks_once,
     format_block,
@@ -28,6 +27,7 @@ from driftwarden.reports.description import (
     describe_level,
 )
 from driftwarden.reports.display import format_levels
+from driftwarden.reports.offers import MAX_SHOWN_FINDINGS
 
 _MAX_CAUSES: Final = 5
 """The text has this many causes, or all critical ones if there are more."""

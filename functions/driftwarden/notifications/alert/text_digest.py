@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
+from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.finding_status import CERTAINTIES
 from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.formatting.timestamps import format_period, format_time
 from driftwarden.core.formatting.truncate import shorten_middle
-from driftwarden.core.grouping import group_by
 from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument, DigestAction, DigestSection
 from driftwarden.reports.description import (
     ResourceName,
@@ -50,7 +50,7 @@ def format_digest(document: AlertDocument) -> list[str]:
     more = sum(document.omitted.values())
     for name, section in SECTIONS.items():
         lines = [line for line in document.digest if line.section == name]
-        edits = list(group_by(lines, _identify_edit).values())
+        edits = group_edits(lines, _build_edit_key)
         if edits:
             texts += ["", f"{section.title}:"]
         for edit in edits[: section.max_lines]:
@@ -76,15 +76,18 @@ def describe_ended_edit(titles: Sequence[str], actions: Collection[DigestAction]
     return f"{title}; {reason}"
 
 
-def _identify_edit(line: AlertDigestLine) -> tuple[object, ...]:
-    """Lines about one finding each are one edit if they share their resource, rule, author and actions."""
-    if line.finding_count != 1 or not line.rule:
-        return (id(line),)
+def _build_edit_key(line: AlertDigestLine) -> EditKey:
     end = ""
     if line.section == "ends":
         end = line.summary
-    rating = (line.rule, line.severity, line.is_open)
-    return tuple(line.stacks), line.logical_id, rating, line.author, frozenset(line.counts.items()), end
+    state = (line.is_open, frozenset(line.counts.items()), end)
+    key = EditKey(
+        (tuple(line.stacks), line.logical_id, line.author, state), line.request_id, line.severity, line.rule
+    )
+    # A line about several resources stays alone. So does one that has nothing to be grouped by.
+    if line.finding_count != 1 or not line.rule:
+        return key._replace(context=id(line))
+    return key
 
 
 def _format_edit(lines: Sequence[AlertDigestLine]) -> list[str]:

@@ -221,6 +221,7 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
         certainty=max(
             (entry.certainty for entry in entries if entry.authors), key=CERTAINTIES.index, default=None
         ),
+        request_id=leading.request_id,
         rule=leading.finding.severity.rule,
         type=line.key.resource_type,
         path=line.key.path,

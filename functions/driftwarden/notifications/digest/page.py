@@ -8,6 +8,7 @@ from functools import partial
 from typing import Final
 
 from driftwarden.core.advice import format_cli_command
+from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.finding_status import CERTAINTIES
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -59,7 +60,7 @@ def render_digest_page(
         get_url: Converts a key of the reports bucket to a link.
     """
     items = _list_items(message.lines, digest)
-    sections = group_by(group_by(items, _identify_edit).values(), lambda edit: edit[0].section)
+    sections = group_by(group_edits(items, _build_edit_key), lambda edit: edit[0].section)
     counts = {name: len(edits) for name, edits in sections.items()}
     if "open" in sections:
         sections["open"] = sections["open"][:MAX_OPEN_EDITS]
@@ -96,7 +97,7 @@ def _list_items(lines: Sequence[Line], digest: Digest) -> list[_Item]:
     return list(items.values())
 
 
-def _identify_edit(item: _Item) -> tuple[object, ...]:
+def _build_edit_key(item: _Item) -> EditKey:
     entry = item.leading
     end = ""
     if item.section == "ends":
@@ -104,7 +105,8 @@ def _identify_edit(item: _Item) -> tuple[object, ...]:
     # Without a rule, nothing shows that two findings belong together.
     rule = entry.finding.severity.rule or entry.finding.id
     state = (item.section, item.is_open, item.is_suppressed, end)
-    return entry.stack, entry.finding.resource.logical_id, rule, entry.level, entry.authors, state
+    context = (entry.stack, entry.finding.resource.logical_id, entry.authors, state)
+    return EditKey(context, entry.request_id, entry.level, rule)
 
 
 def _lay_out(edit: Sequence[_Item], digest: Digest, get_url: Callable[[str], str]) -> Row:

@@ -27,6 +27,7 @@ from driftwarden.reports.display import (
 )
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import NextStep
+from driftwarden.reports.offers import select_offer
 from driftwarden.reports.page_parts import Row, TextList, lay_out_entry
 from driftwarden.reports.stack_commands import StackCommands
 
@@ -187,14 +188,15 @@ def _lay_out(scan: ScanReport, reported: Mapping[tuple[str, str], Finding], entr
     row.anchor = f"f-{scan.get_key(first)}"
     row.footnote = _describe_origin(findings)
     if not first.suppression:
-        row.steps, row.other_steps = _list_steps(commands, findings, len(entry.findings))
+        row.steps, row.other_steps = _list_steps(commands, entry, findings)
     return row
 
 
 def _describe_origin(findings: Sequence[Finding]) -> str:
     """Return the facts with which a reviewer can check an entry's comparison and severity."""
     kinds = dict.fromkeys(finding.kind for finding in findings)
-    text = f"Kind: {', '.join(kinds)}. Severity rule: {format_rule_ids(findings[0])}."
+    rules = dict.fromkeys(map(format_rule_ids, findings))
+    text = f"Kind: {', '.join(kinds)}. Severity rule: {'; '.join(rules)}."
     if expected_from := dict.fromkeys(
         finding.expected_from for finding in findings if finding.expected_from is not ExpectedFrom.NONE
     ):
@@ -205,19 +207,27 @@ def _describe_origin(findings: Sequence[Finding]) -> str:
 
 
 def _list_steps(
-    commands: StackCommands, findings: Sequence[Finding], total: int
+    commands: StackCommands, entry: Entry, findings: Sequence[Finding]
 ) -> tuple[list[NextStep], list[NextStep]]:
-    """Return the steps up to the first command, and the others. `total` counts the entry's findings."""
+    """Return the steps up to the first command, and the others."""
     steps = []
-    reverted = commands.select_reverted(findings)
-    if len(reverted) > 1:
-        revert = next(commands.iter_alert_steps(reverted[0], *(finding.id for finding in reverted[1:])))
-        scope = f"all {total:,} values"
-        if len(reverted) < total:
-            scope = f"{len(reverted)} of the {total:,} values; the others stay open"
-        steps.append(NextStep(f"{revert.text} ({scope})", revert.command))
+    first = findings[0]
+    offer = select_offer(commands, entry, findings, first.id)
+    if len(offer.reverted) > 1:
+        revert = next(commands.iter_alert_steps(first, offer))
+        steps.append(NextStep(f"{revert.text} ({_describe_scope(entry, offer.reverted)})", revert.command))
+    if len(offer.accepted) > 1:
+        accept = commands.format_suppress_command("accept", first, others=offer.accepted[1:])
+        steps.append(NextStep(f"Accept ({_describe_scope(entry, offer.accepted)})", accept))
     steps += dict.fromkeys(
         step for finding in findings for step in commands.iter_remediation_steps([finding])
     )
     shown = next((number for number, step in enumerate(steps, 1) if step.command), len(steps))
     return steps[:shown], steps[shown:]
+
+
+def _describe_scope(entry: Entry, ids: Sequence[str]) -> str:
+    total = len(entry.findings)
+    if len(ids) < total:
+        return f"{len(ids)} of the {total:,} values; the others stay open"
+    return f"all {total:,} values"

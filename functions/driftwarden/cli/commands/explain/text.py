@@ -24,8 +24,9 @@ from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.reports.description import ResourceName, describe_write
 from driftwarden.reports.display import sort_findings, sort_suppressed, summarize_children
 from driftwarden.reports.next_steps import NextStep
+from driftwarden.reports.offers import select_offer
 from driftwarden.reports.rule_text import format_ignore_rule
-from driftwarden.reports.stack_commands import StackCommands
+from driftwarden.reports.stack_commands import Offer, StackCommands
 from driftwarden.reports.text import format_entry, format_omitted, format_report
 from driftwarden.scan.decisions import ORIGIN_FILE
 from driftwarden.scan.explanation import Explanation
@@ -106,7 +107,7 @@ def _format_first_steps(
     details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding], omitted: int
 ) -> Iterator[StyledLine]:
     """Yield the main commands for the first finding. `omitted` counts the findings that are not shown."""
-    steps = _iter_next_steps(details, commands, findings[:1], _select_reverted(details, commands, findings))
+    steps = _iter_next_steps(details, commands, findings[:1], _select_offer(details, commands, findings))
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps if not step.is_secondary))
     if len(findings) > 1:
         yield StyledLine("  For another finding, use its id. A revert's plan lists all that it changes.")
@@ -117,22 +118,18 @@ def _format_first_steps(
         yield StyledLine(f"  --verbose adds {more}.", "dim")
 
 
-def _select_reverted(
-    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
-) -> list[str]:
-    """Return the ids of the first edit that one revert may cover."""
+def _select_offer(details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]) -> Offer:
+    """Return the ids that the commands for the first finding name."""
     shown, _ = summarize_children(findings)
     if not shown:
-        return []
-    ids = {item.id for item in details.list_entries(shown)[0].findings}
-    same_edit = [item for item in shown if item.id in ids]
-    return [item.id for item in commands.select_reverted(same_edit)]
+        return Offer()
+    return select_offer(commands, details.list_entries(shown)[0], shown, findings[0].id)
 
 
 def _format_all_steps(
     details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
 ) -> Iterator[StyledLine]:
-    steps = _iter_next_steps(details, commands, findings)
+    steps = _iter_next_steps(details, commands, findings, Offer())
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps))
     rules = _format_rules(details.report.ref.name, [f for f in findings if f.path])
     for line in _format_section("IGNORE RULES", rules):
@@ -239,11 +236,11 @@ def _iter_next_steps(
     details: ResourceDetails,
     commands: StackCommands,
     findings: Sequence[Finding],
-    same_edit: Sequence[str] = (),
+    offer: Offer,
 ) -> Iterator[NextStep]:
     """Yield the ways to resolve the findings, and then the advice for a clean or uncompared resource."""
     with_status = [_add_status(details, finding) for finding in findings]
-    yield from commands.iter_remediation_steps(with_status, same_edit)
+    yield from commands.iter_remediation_steps(with_status, offer)
     yield from _offer_keep(details, commands, findings)
     if findings and not commands.ref.is_placeholder:
         yield NextStep("Deploying the same template does not undo a change", is_secondary=True)

@@ -1,0 +1,107 @@
+"""Decides which findings of an edit the offered revert and `accept` name.
+
+A command acts on the whole edit, but never adds a value that may be containment: an id lifts the planner's
+guard against undoing that, and an approval is for a whole plan. `ignore` always names one finding.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from driftwarden.compare.rules.elements import get_property, has_elements
+from driftwarden.compare.severity.revert_concerns import is_plain_weakening, may_be_containment
+from driftwarden.core.findings import Finding
+from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.reports.description import Entry, FindingDetails
+from driftwarden.reports.stack_commands import Offer, StackCommands
+
+MAX_SHOWN_FINDINGS: Final = 20
+"""An alert or a prompt shows this many findings of an edit, and no offer names any others."""
+_VARIABLES: Final = re.compile(r"Environment|\w*Variables")
+
+
+def select_offer(
+    commands: StackCommands, edit: Entry, reported: Iterable[Finding], leading_id: str = ""
+) -> Offer:
+    """Return the findings that one revert and one `accept` cover.
+
+    The revert covers the rest of the leading finding's request, and the plain weakenings with its rating.
+    `accept` covers only the request, because nobody vouched for another one.
+
+    Args:
+        commands: Those of the edit's stack.
+        edit: The edit as it is shown, with its authors.
+        reported: Findings of a report, which have the values. One that is missing or suppressed is left out.
+        leading_id: The finding that the user asked about. The default is the edit's worst.
+    """
+    by_id = {finding.id: finding for finding in reported if not finding.suppression}
+    leading_id = leading_id or edit.findings[0].id
+    leading_details = next((item for item in edit.findings if item.id == leading_id), None)
+    if leading_details is None or leading_id not in by_id:
+        return Offer()
+
+    leading = by_id[leading_id]
+    reverted = [leading.id]
+    accepted = [leading.id]
+    for details in edit.findings[:MAX_SHOWN_FINDINGS]:
+        finding = by_id.get(details.id)
+        if finding is None or finding is leading:
+            continue
+        is_same_request = bool(details.request_id) and details.request_id == leading_details.request_id
+        can_join = is_same_request and _can_revert_with_request(finding, details, by_id.values())
+        if (can_join or _are_alike_weakenings(leading, finding)) and not commands.find_revert_advice(finding):
+            reverted.append(finding.id)
+        if is_same_request and can_accept_with_another(commands, finding):
+            accepted.append(finding.id)
+
+    if commands.find_revert_advice(leading):
+        reverted = []
+    if not commands.can_accept(leading):
+        accepted = []
+    return Offer(reverted, accepted)
+
+
+def can_accept_with_another(commands: StackCommands, finding: Finding) -> bool:
+    """Return whether an `accept` may add a finding. A critical or masked value needs an answer of its own."""
+    is_critical = finding.severity.level is SeverityLevel.CRITICAL
+    return commands.can_accept(finding) and not (is_critical or finding.is_masked)
+
+
+def _can_revert_with_request(finding: Finding, details: FindingDetails, reported: Iterable[Finding]) -> bool:
+    if _may_be_hidden(finding, details) or may_be_containment(finding):
+        return False
+    is_added_element = finding.expected is ABSENT and _is_element(finding)
+    if not is_added_element or finding.severity.level is SeverityLevel.CRITICAL:
+        return True
+    # It can be the narrower replacement of an element, which the planner would then put back.
+    place = (finding.logical_id, finding.path[:-1])
+    removed = (
+        item for item in reported if item.live is ABSENT and (item.logical_id, item.path[:-1]) == place
+    )
+    return not any(map(may_be_containment, removed))
+
+
+def _are_alike_weakenings(first: Finding, second: Finding) -> bool:
+    if (first.severity.level, first.severity.rule) != (second.severity.level, second.severity.rule):
+        return False
+    return is_plain_weakening(first) and is_plain_weakening(second)
+
+
+def _may_be_hidden(finding: Finding, details: FindingDetails) -> bool:
+    """Return whether CloudTrail may hide the value, so that its request is only a guess.
+
+    For example, each update of a function seems to set its variables, although one may be the kill switch of
+    a responder whose record is late. A record that shows a text makes the author exact. It never does that
+    for a list or a map.
+    """
+    if details.who and details.who.certainty == "exact":
+        return False
+    if any(_VARIABLES.fullmatch(str(step)) for step in finding.path):
+        return True
+    return isinstance(finding.live, str) and not (_is_element(finding) or is_plain_weakening(finding))
+
+
+def _is_element(finding: Finding) -> bool:
+    return has_elements(get_property(finding.resource_type, finding.path[:-1]))
