@@ -148,7 +148,7 @@ def _prepare_history_update(
         children = sorted({*after.nested, *nested})
         scanner = context.invocation.function
         after = after.model_copy(update={"nested": children, "owner": owner, "scanner": scanner})
-        return queue_events(after, list_previously_suppressed(history, evidence.document))
+        return queue_events(after, list_previously_suppressed(history, evidence.document), history.findings)
 
     return update
 

@@ -14,8 +14,10 @@ import pytest
 
 from driftwarden.findings.log import event
 from driftwarden.findings.model.author import Author, AuthorState, Writer
+from driftwarden.reports.storage.keys import HISTORY_PAGE_KEY
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from scripts.generate.json_schemas import render_schema
+from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.listed_stacks import ListedStacks
 from tests.support.memory.watched_stack import (
@@ -25,6 +27,7 @@ from tests.support.memory.watched_stack import (
     WatchedCloudFormationStack,
     WatchedStack,
 )
+from tests.support.notifications.digests import run_page_function
 from tests.support.paths import ROOT
 
 GUIDE = ROOT / "docs/guides/review-findings.md"
@@ -96,6 +99,46 @@ def test_author_that_cloudtrail_names_later_is_logged(
         ("attributed", "bob"),
     ]
     assert "bob" in invoke_cli_without_capsys("status").out
+
+
+def show_late_author(monkeypatch: pytest.MonkeyPatch, seen_at: datetime) -> None:
+    """Let CloudTrail name the author of the value that a scan had found by `seen_at`."""
+    late = Author(state=AuthorState.UNCONFIRMED, identities=(Writer(person="mallory", certainty="exact"),))
+
+    def refresh(_: AuthorFinder, _id: str, _path: Any, author: Author, last_seen: datetime) -> Author:
+        return late if last_seen <= seen_at else author
+
+    monkeypatch.setattr(AuthorFinder, "refresh", refresh)
+
+
+@pytest.mark.parametrize(
+    ("values", "later_events"),
+    [([30], ["ended"]), ([60], ["changed"]), ([30, 90], ["ended", "opened"]), (["revert"], ["ended"])],
+)
+def test_late_author_of_an_earlier_value_is_logged_once_with_that_value(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, values: list[Any], later_events: list[str]
+) -> None:
+    clock.start()
+    scan_edits(stack, "Queue", 90)
+    seen_at = datetime.now(UTC)
+    for value in values:
+        clock.advance(timedelta(minutes=1))
+        if value == "revert":
+            stack.revert("Queue", 30)
+        else:
+            scan_edits(stack, "Queue", value)
+
+    show_late_author(monkeypatch, seen_at)
+    for _ in range(2):
+        clock.advance(timedelta(minutes=1))
+        stack.scan()
+
+    events = run_history("Shop")
+    assert get_names(events) == ["opened", "attributed", *later_events]
+    assert (events[1]["actor"], events[1].get("reason")) == ("mallory", None)
+    assert "mallory" in invoke_cli_without_capsys("history", "Shop").out
+    run_page_function([])
+    assert b"mallory" in stack.objects[HISTORY_PAGE_KEY]
 
 
 def test_edit_that_returns_after_a_revert_starts_a_new_episode(stack: WatchedStack) -> None:

@@ -46,6 +46,7 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
 
     Attributes:
         occurred_at: When a scan saw the change, or when the person or the gate acted (UTC).
+            `attributed` for a value that is no longer live has the time at which a scan found that value.
         title: What the finding is, such as `versioning is disabled`. Earlier releases wrote none.
         actor: Who made the edit (with any doubt), or who undid, accepted, ignored, requested or decided.
         author: `actor` without its doubt, such as `ann or bob`, if it has any. `certainty` is the doubt.
