@@ -32,15 +32,22 @@ _ACCOUNT_ID: Final = re.compile(r"\d{12}")
 
 @dataclass(slots=True)
 class RescanRequest:
-    """The pending writes to one stack, and the number of times that its scan was postponed."""
+    """The pending writes to one stack.
+
+    Attributes:
+        postponed: The number of times that its scan was postponed.
+        has_new_urgent_write: An urgent write was not postponed yet. It must not inherit the long delays and
+            the last attempt of an older request.
+    """
 
     index: ResourceIndex
     writes: dict[tuple[object, ...], ResourceWrite] = field(default_factory=dict)
     postponed: int = 0
+    has_new_urgent_write: bool = False
 
     def add(self, write: ResourceWrite) -> None:
         """Keep each identity's latest call of each operation, because each can explain another property."""
-        key: tuple[object, ...] = (write.logical_id,)
+        key: tuple[object, ...] = (write.logical_id, write.is_urgent)
         if event := write.event:
             key += (event.identity, event.person, event.name)
         if key not in self.writes or write.at >= self.writes[key].at:
@@ -49,10 +56,13 @@ class RescanRequest:
     def build_events(self, full_scan: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         """Yield copies of a full scan's event with at most `MAX_WRITES_PER_SCAN` writes each."""
         ordered = sorted(self.writes.values(), key=lambda write: (write.logical_id, write.at))
-        writes = [write.model_dump(mode="json", by_alias=True, exclude_none=True) for write in ordered]
+        writes = [write.model_dump(mode="json", by_alias=True, exclude_defaults=True) for write in ordered]
+        postponed = self.postponed
+        if self.has_new_urgent_write:
+            postponed = min(postponed, 1)  # With 0, the scanner could delay the older writes again.
         for start in range(0, len(writes), MAX_WRITES_PER_SCAN):
             touched = writes[start : start + MAX_WRITES_PER_SCAN]
-            yield {**full_scan, "postponed": self.postponed, "touched": touched}
+            yield {**full_scan, "postponed": postponed, "touched": touched}
 
 
 def parse_message_bodies(event: Mapping[str, Any]) -> Iterator[ChangeMessage]:
@@ -112,6 +122,7 @@ def build_rescan_requests(
         if not isinstance(message, ScanEvent):
             for index, write in match_writes(message, indexes[message["recipientAccountId"]], revert_roles):
                 requests[index.stack_id].add(write)
+                requests[index.stack_id].has_new_urgent_write |= write.is_urgent
             continue
         stack = message.get_stack_id(own_account)
         if (request := requests.get(stack)) is None:

@@ -2,18 +2,22 @@
 
 An event scan reads the resources that CloudTrail write events name (`event.touched`). `event.postponed`
 counts how often its request was queued again, and selects the next delay.
+
+An event scan waits during a deploy, and after several that showed nothing new. An urgent one, for a person's
+change of a rule or a policy, waits only during a cdkd deploy, or briefly if there are many.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.timestamps import EPOCH, format_timestamp, has_elapsed
+from driftwarden.core.model import SourceKind
 from driftwarden.findings.authors.waiting import awaits_author
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
@@ -32,6 +36,11 @@ MAX_POSTPONEMENTS: Final = len(POSTPONE_MINUTES)
 _SETTINGS: Final = ScannerSettings.model_fields.keys() - {"source"}
 _MAX_WAIT_MINUTES: Final = 120
 """An hourly schedule with its flexible window. With a rarer one, every event starts a scan."""
+_MAX_QUIET_URGENT_SCANS: Final = 2 * MAX_QUIET_SCANS
+"""After this many event scans without news, urgent writes in quick succession are merged."""
+_MERGE_INTERVAL: Final = timedelta(minutes=2)
+_MAX_SCRIPT_PAUSE: Final = timedelta(minutes=5)
+"""A write that comes later than this after the last scan is not merged with others."""
 
 
 @dataclass(kw_only=True, eq=False)
@@ -40,20 +49,25 @@ class ScanSkipped(Exception):
 
     Attributes:
         retry_later: The request is queued again.
+        delay: Replaces the delay that `event.postponed` selects.
         waits_for_run: The next scheduled scan reads the changed resources instead.
     """
 
     reason: str
     retry_later: bool = False
+    delay: timedelta | None = None
     waits_for_run: bool = False
 
 
-def postpone(event: ScanEvent, writes: Sequence[ResourceWrite], queue: str) -> None:
+def postpone(
+    event: ScanEvent, writes: Sequence[ResourceWrite], queue: str, delay: timedelta | None = None
+) -> None:
     """Queue a later scan of the written resources. Raises `PublishError` if that fails."""
     update = {"touched": writes, "postponed": event.postponed + 1, "services": []}
     retry = event.model_copy(update=update | dict.fromkeys(("deadline", "author_deadline")))
     request = retry.model_dump(mode="json", by_alias=True, exclude=_SETTINGS, exclude_none=True)
-    delay = timedelta(minutes=POSTPONE_MINUTES[event.postponed])
+    if delay is None:
+        delay = timedelta(minutes=POSTPONE_MINUTES[event.postponed])
     send_to_queue(get_default_clients(), queue, {POSTPONED_KEY: request}, delay)
 
 
@@ -61,7 +75,8 @@ def schedule_rescan(event: ScanEvent, document: ScanReport, history: FindingHist
     """Queue another scan of what this one could not decide. If that fails, the next run scans it.
 
     That is a finding that a deploy may explain, a change that looks like a deploy's side effect, or a finding
-    whose author CloudTrail does not show yet.
+    whose author CloudTrail does not show yet. After an urgent scan during a deploy, its writes wait for its
+    end like any others, because the scan could not judge all of their values.
     """
     scanned = [finding for finding in history.findings if document.covers(finding.logical_id)]
     deferred_ids = {finding.logical_id for finding in scanned if _is_deferred(finding, document)}
@@ -70,11 +85,15 @@ def schedule_rescan(event: ScanEvent, document: ScanReport, history: FindingHist
         ResourceWrite.model_validate({"logicalId": name, "at": document.started_at})
         for name in (*sorted(deferred_ids), *document.side_effects, *sorted(awaited_ids))
     ]
+    repeated = []
+    if document.during_deployment:
+        repeated = [write.model_copy(update={"is_urgent": False}) for write in event.touched]
+    writes += repeated
     if not writes or not event.changes_queue:
         return
 
     attempt = event.postponed
-    if not deferred_ids:
+    if not (deferred_ids or repeated):
         # Side effects and authors need 15 minutes of event history, so the shorter delays are skipped.
         attempt = max(attempt, POSTPONE_MINUTES.index(15))
     if attempt >= MAX_POSTPONEMENTS:
@@ -95,18 +114,34 @@ def _is_deferred(finding: TrackedFinding, document: ScanReport) -> bool:
 def check_scan_needed(context: ScanContext) -> None:
     """Raise `ScanSkipped` if the run is out of time, or the stack's events keep showing nothing new."""
     event = context.event
-    bucket = context.bucket
-    stack = context.stack
     if event.is_event_scan and not event.changes_queue:
         raise ScanSkipped(reason="scans after each edit are disabled for this stack")
     if event.deadline and context.metadata.started > event.deadline:
         raise ScanSkipped(reason="the fleet is out of time, so it scans this stack first the next time")
     can_wait = event.has_events or event.scan_interval_minutes <= _MAX_WAIT_MINUTES
     is_new_event = event.is_event_scan and not event.postponed
-    if is_new_event and can_wait and load_history(bucket, stack).content.quiet_scans >= MAX_QUIET_SCANS:
+    if not (is_new_event and can_wait):
+        return
+
+    history = load_history(context.bucket, context.stack).content
+    if event.is_urgent:
+        _merge_frequent_writes(history, context.metadata.started)
+    elif history.quiet_scans >= MAX_QUIET_SCANS:
         raise ScanSkipped(
             reason="recent events changed nothing, so these wait for the next scheduled scan",
             waits_for_run=True,
+        )
+
+
+def _merge_frequent_writes(history: FindingHistory, now: datetime) -> None:
+    """Raise `ScanSkipped` for a script's writes. Those of one interval return together, for one scan."""
+    if history.quiet_scans < _MAX_QUIET_URGENT_SCANS:
+        return
+    if not has_elapsed(history.updated_at or EPOCH, now, _MAX_SCRIPT_PAUSE):
+        raise ScanSkipped(
+            reason="many recent events changed nothing, so these are scanned together with the next ones",
+            retry_later=True,
+            delay=_MERGE_INTERVAL - (now - EPOCH) % _MERGE_INTERVAL,
         )
 
 
@@ -134,7 +169,7 @@ def skip_scan(context: ScanContext, skipped: ScanSkipped) -> dict[str, Any]:
     reason = redactor.sanitize_text(skipped.reason)
     response = {"stack": context.stack.name, "region": context.stack.region, "skipped": reason}
     if skipped.retry_later and event.changes_queue and event.postponed < MAX_POSTPONEMENTS:
-        postpone(event, event.touched, event.changes_queue)
+        postpone(event, event.touched, event.changes_queue, skipped.delay)
         return response | {"postponed": event.postponed + 1}
     if skipped.waits_for_run or skipped.retry_later:
         _note_waiting_event(context, reason)
@@ -154,6 +189,11 @@ def _note_waiting_event(context: ScanContext, reason: str) -> None:
 
 
 def postpone_if_deploying(event: ScanEvent, deploying: str) -> None:
-    """Raise `ScanSkipped` if a partial scan should wait for a deployment to update the state."""
+    """Raise `ScanSkipped` if a partial scan should wait for a deployment to update the state.
+
+    cdkd deploys with ordinary requests, so its own writes can look like a person's urgent ones.
+    """
+    if event.is_urgent and event.source is SourceKind.CLOUDFORMATION:
+        return
     if event.is_event_scan and deploying and event.postponed < MAX_POSTPONEMENTS:
         raise ScanSkipped(reason=deploying, retry_later=True)

@@ -27,7 +27,7 @@ FULL_SCAN_INTERVAL: Final = timedelta(days=1)
 SLOTS_PER_REGION: Final = 4
 """Times of day at which a region's stacks are scanned. Each run pays for every region that has a scan."""
 MAX_QUIET_SCANS: Final = 3
-"""After this many event scans without news, a stack's events wait for its next scheduled scan."""
+"""After this many event scans without news, only urgent writes start one before the next scheduled scan."""
 _NEEDS_FULL_SCAN: Final = ""
 
 

@@ -159,6 +159,17 @@ def test_postponed_scan_merges_with_new_writes(changes: ChangeEventHarness) -> N
     assert [entry["logicalId"] for entry in rescan["touched"]] == ["Orders", "Retry"]
 
 
+def test_urgent_write_does_not_inherit_the_last_attempt(changes: ChangeEventHarness) -> None:
+    changes.send(make_write_event("orders"))
+    _, scan = changes.started.pop()
+    urgent = make_write_event("orders")
+    urgent["detail"] |= {"eventName": "AddPermission", "userIdentity": {"type": "IAMUser", "userName": "kim"}}
+    changes.send({"postponed": {**scan, "postponed": 6}}, urgent)
+    ((_, rescan),) = changes.started
+    assert rescan["postponed"] == 1
+    assert any(entry.get("isUrgent") for entry in rescan["touched"])
+
+
 def test_large_batch_is_split_into_scans(changes: ChangeEventHarness) -> None:
     queues = tuple(f"queue{n}" for n in range(MAX_WRITES_PER_SCAN + 1))
     changes.watch("Shop", queues=queues)

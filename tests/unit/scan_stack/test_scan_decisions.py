@@ -38,6 +38,7 @@ from tests.support.tables import table
 STARTED = datetime.fromisoformat(format_timestamp(NOW))
 WRITE = {"logicalId": "Queue", "at": NOW}
 EVENT = {"touched": [WRITE], "changesQueue": "changes"}
+URGENT = EVENT | {"touched": [WRITE | {"isUrgent": True}], "source": "cloudformation"}
 PENDING = make_finding(pending_since=EARLIER)
 UNCHECKED = make_finding(pending_since=EARLIER, state=FindingState.UNKNOWN)
 SIDE_EFFECT = make_scan(
@@ -71,6 +72,7 @@ def delays(monkeypatch: pytest.MonkeyPatch) -> list[timedelta]:
         "in time": ({"deadline": NOW}, 0, ""),
         "too late": ({"deadline": EARLIER}, 0, "out of time"),
         "quiet stack": (EVENT, MAX_QUIET_SCANS, "changed nothing"),
+        "urgent": (URGENT, MAX_QUIET_SCANS, ""),
         "postponed event": (EVENT | {"postponed": 1}, MAX_QUIET_SCANS, ""),
         "rare schedule": (EVENT | {"scanIntervalMinutes": 300}, MAX_QUIET_SCANS, ""),
         "rare runs of a fleet": (
@@ -96,6 +98,8 @@ def test_skipped_scan(monkeypatch: pytest.MonkeyPatch, fields: Any, quiet_scans:
     "fields, activity, is_postponed",
     {
         "event": (EVENT, "deploying", True),
+        "urgent": (URGENT, "deploying", False),
+        "urgent, but cdkd deploys": (URGENT | {"source": "cdkd"}, "deploying", True),
         "no deploy": (EVENT, "", False),
         "scheduled": ({}, "deploying", False),
         "last attempt": (EVENT | {"postponed": MAX_POSTPONEMENTS}, "deploying", False),
@@ -151,6 +155,7 @@ def test_skipped_event_is_queued_or_noted(
     {
         "nothing to decide": (EVENT, make_scan(), [make_finding(HIGH)], []),
         "pending": (EVENT, make_scan(), [PENDING], [False]),
+        "urgent during a deploy": (URGENT, make_scan(**DEPLOYING), [], [False]),
         "no queue": ({}, make_scan(), [PENDING], []),
         "outside the scan": (EVENT, make_scan(**ONLY_OTHER), [PENDING], []),
         "gap": (EVENT, make_scan(), [make_finding(pending_since=EARLIER, type="")], []),

@@ -87,6 +87,12 @@ class WriteEvent:
     identity: str = ""
     account: str = ""
 
+    @property
+    def is_manual(self) -> bool:
+        """Whether the caller is neither a tool's role, nor an AWS service, nor CloudFormation."""
+        is_service = self.identity.startswith("service/")
+        return not (self.tool_role or is_service or self.tool == CLOUDFORMATION_TOOL)
+
     def to_writer(self, account: str, redact: Callable[[str], str]) -> Writer:
         """Return the stored form for a stack of `account`. The fields are untrusted, and can have secrets."""
         person = self.person
@@ -114,9 +120,11 @@ class WriteEvent:
 
 
 class ResourceWrite(BaseModel):
-    """A write to a resource: its time, whether a deployment principal made it, and its CloudTrail event.
+    """A write to a resource.
 
-    `event` is None if the write names only a parent, because its caller is then not known to be an author.
+    Attributes:
+        event: None if the write names only a parent, because its caller is then not known to be an author.
+        is_urgent: A person changed a rule or a policy. That access can be gone again before a later scan.
     """
 
     model_config = ConfigDict(
@@ -126,6 +134,7 @@ class ResourceWrite(BaseModel):
     logical_id: str = Field(min_length=1, max_length=512)
     at: AwareDatetime = Field(strict=False)
     event: WriteEvent | None = None
+    is_urgent: bool = False
 
 
 def get_resource_names(physical_id: str) -> tuple[str, ...]:

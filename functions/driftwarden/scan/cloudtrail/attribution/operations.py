@@ -11,6 +11,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import get_value, iter_strings
 
 TrailRecord = Mapping[str, Any]
@@ -70,6 +71,9 @@ _MANAGED_OPERATIONS: Final = {
     "DeregisterInstance": r"ecs",
 }
 """Changes that are routine when one of these services makes them for the resources that it manages."""
+_ACCESS_OPERATION: Final = re.compile(
+    r"SecurityGroup|Rule|Polic(y|ies)|Permission|Grant|A[Cc][Ll]|PublicAccess"
+)
 
 
 def is_configuration_change(trail_record: Mapping[str, Any]) -> bool:
@@ -88,6 +92,15 @@ def is_configuration_change(trail_record: Mapping[str, Any]) -> bool:
         return False
     managers = _MANAGED_OPERATIONS.get(operation)
     return managers is None or not is_invoked_by(trail_record, managers)
+
+
+def is_access_change(trail_record: Mapping[str, Any]) -> bool:
+    """Return whether a write changes a rule or a policy. SQS and SNS store a policy as an attribute."""
+    if _ACCESS_OPERATION.search(get_operation_name(trail_record)):
+        return True
+    if get_field(trail_record, "requestParameters", "attributeName") == "Policy":
+        return True
+    return get_value(trail_record, ("requestParameters", "attributes", "Policy")) is not ABSENT
 
 
 def is_routine_ec2_call(trail_record: Mapping[str, Any]) -> bool:

@@ -14,7 +14,11 @@ from driftwarden.scan.cloudtrail.attribution.events import (
     get_resource_references,
     parse_write_event,
 )
-from driftwarden.scan.cloudtrail.attribution.operations import get_field, is_configuration_change
+from driftwarden.scan.cloudtrail.attribution.operations import (
+    get_field,
+    is_access_change,
+    is_configuration_change,
+)
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, hash_mentioned_identifiers
 
 
@@ -43,6 +47,7 @@ def match_writes(
     names = hash_mentioned_identifiers(get_resource_references(trail_record))
     origin = (trail_record.get("eventSource"), trail_record.get("awsRegion"))
     event = parse_write_event(trail_record)
+    is_urgent = event.is_manual and is_access_change(trail_record)
 
     matches = []
     for stack in stacks:
@@ -56,7 +61,9 @@ def match_writes(
             if resource.is_own_name(names):
                 own_event = event
             # The scanner validates the writes, so that a faulty index fails only its own stack.
-            write = ResourceWrite.model_construct(logical_id=resource.logical_id, at=at, event=own_event)
+            write = ResourceWrite.model_construct(
+                logical_id=resource.logical_id, at=at, event=own_event, is_urgent=is_urgent
+            )
             matches.append((stack, write))
     return matches
 

@@ -9,6 +9,7 @@ import pytest
 from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.scan.cloudtrail.change_events.matching import match_writes
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, build_resource_index
+from tests.support.scan.cloudtrail_records import build_role_session
 
 ACCOUNT = "111122223333"
 QUEUE = f"https://sqs.eu-central-1.amazonaws.com/{ACCOUNT}/orders"
@@ -244,3 +245,39 @@ def make_role_identity(role: str) -> dict[str, Any]:
         "arn": f"arn:aws:sts::{ACCOUNT}:assumed-role/{name}/session",
         "sessionContext": {"sessionIssuer": {"arn": role, "userName": name}},
     }
+
+
+USER = {"type": "IAMUser", "userName": "kim"}
+SET_POLICY = {"queueUrl": QUEUE, "attributes": {"Policy": ""}}
+
+
+@pytest.mark.parametrize(
+    ("source", "name", "parameters", "identity", "is_urgent"),
+    [
+        ("ec2", "ModifySecurityGroupRules", {"groupId": "sg-1"}, USER, True),
+        ("lambda", "AddPermission20150331v2", {"functionName": "worker"}, USER, True),
+        ("sqs", "SetQueueAttributes", SET_POLICY, USER, True),
+        ("sns", "SetTopicAttributes", {"topicArn": TOPIC, "attributeName": "Policy"}, USER, True),
+        ("sns", "SetTopicAttributes", {"topicArn": TOPIC, "attributeName": "DisplayName"}, USER, False),
+        ("sqs", "SetQueueAttributes", SET_POLICY, build_role_session("pipeline", ACCOUNT), False),
+        (
+            "sqs",
+            "SetQueueAttributes",
+            SET_POLICY,
+            USER | {"invokedBy": "cloudformation.amazonaws.com"},
+            False,
+        ),
+        (
+            "sqs",
+            "SetQueueAttributes",
+            SET_POLICY,
+            {"type": "AWSService", "invokedBy": "fms.amazonaws.com"},
+            False,
+        ),
+    ],
+)
+def test_only_a_persons_change_of_a_rule_or_policy_is_urgent(
+    index: ResourceIndex, *, source: str, name: str, parameters: Any, identity: Any, is_urgent: bool
+) -> None:
+    record = make_record(source, parameters, eventName=name, userIdentity=identity)
+    assert {write.is_urgent for _, write in match_writes(record, [index], [])} == {is_urgent}
