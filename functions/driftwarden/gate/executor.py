@@ -1,7 +1,7 @@
 """Idempotent execution of an approved plan.
 
 Time passes between a request and its approval, so the stack is scanned and planned again. A job, which is the
-approved work on one resource, runs only if the fresh plan still has the same entry. Each result is stored at
+approved work on one resource, runs only if the fresh plan still has the same writes. Each result is stored at
 once, so that a retry continues where the last attempt stopped.
 """
 
@@ -24,14 +24,13 @@ from driftwarden.gate.documents import (
 )
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.revalidation import Revalidator
-from driftwarden.gate.rules import PlanEntry
 from driftwarden.gate.scope import build_selector, limit_scan
 from driftwarden.gate.stack_settings import RevertibleStack
 from driftwarden.remediation.apply.order import add_revert_dependencies, sort_by_dependency
 from driftwarden.remediation.apply.revert import DEFAULT_CONCURRENCY, Reverter
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_all_jobs
-from driftwarden.remediation.model.plan import PlanContent, PlanScope
+from driftwarden.remediation.model.plan import PlanContent, PlanEntry, PlanScope
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.reports.description import ResourceName

@@ -18,8 +18,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.errors import ServiceUnavailableError
 from driftwarden.core.json_model import JsonModel
-from driftwarden.gate.rules import PlanEntry
-from driftwarden.remediation.model.plan import PlanContent, PlannedResource
+from driftwarden.remediation.model.plan import PlanContent, PlanEntry
 
 _KEY_BYTES: Final = 32
 _Hmac = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
@@ -76,10 +75,7 @@ def load_masked_value_check(
 
 def _describe_values(entry: PlanEntry) -> str:
     """Return the text whose HMAC stands for an entry's masked values, or "" if it has none."""
-    if isinstance(entry, PlannedResource):
-        hashes = [change.masked_hash for change in entry.changes]
-    else:
-        hashes = [removal.masked_hash for removal in entry.items]
+    hashes = [item.masked_hash for item in entry.writes]
     if not any(hashes):
         return ""
     return " ".join((entry.logical_id, *hashes))

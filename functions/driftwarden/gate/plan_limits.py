@@ -28,8 +28,8 @@ def limit_plan(plan: PlanContent, scope: PlanScope, approved: PlanContent | None
     """Return the plan of a limited scan with only the items that an approval applies, and their warnings.
 
     An item in the scope becomes a refusal if it cannot be removed, if it has a concern and was not requested
-    by its id, or if it may replace a value that is not put back. What an `approved` plan left out for its
-    unknown owner stays out, also if the search has since finished.
+    by its id, or if it may replace a value that is not put back. What an `approved` plan left out stays
+    out, also if the reason has since ended.
     """
     requested_resources = scope.paths.keys()
     has_finding_ids = bool(requested_resources)
@@ -74,12 +74,7 @@ class _ExclusionRules:
 
     def __init__(self, plan: PlanContent, scope: PlanScope, approved: PlanContent | None) -> None:
         left_out = approved.refused if approved else ()
-        self._unapproved = {
-            (entry.logical_id, item.path)
-            for entry in left_out
-            for item in entry.changes
-            if item.is_owner_unknown
-        }
+        self._unapproved = {(entry.logical_id, item.path) for entry in left_out for item in entry.changes}
         self._put_backs = plan.put_backs
         self._has_finding_ids = bool(scope.paths)
         refused = {(entry.logical_id, item.path_segments) for entry in plan.refused for item in entry.changes}

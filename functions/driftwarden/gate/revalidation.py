@@ -1,27 +1,29 @@
 """Check approved work against a fresh plan, because time passes between a request and its approval.
 
 A job is the approved work on one resource. Its `step` restores expected values, and its `removal` takes away
-undeclared ones. Each is sent only if the fresh plan still has the same entry.
+undeclared ones. Each is sent only if the fresh plan still has the same writes.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Final, TypeVar
+from typing import Final, TypeVar
 
 from driftwarden.core.answer import Answer
+from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.gate.expiry import EndedFindings
-from driftwarden.gate.rules import PlanEntry
 from driftwarden.remediation.apply.evidence import check_reverted, explain_replanning
+from driftwarden.remediation.model.changes import find_plan_change
+from driftwarden.remediation.model.hashes import compute_drift_hashes
 from driftwarden.remediation.model.jobs import STATE_CHANGED_REASON, RevertJob, RevertResult
 from driftwarden.remediation.model.plan import (
     PlanContent,
+    PlanEntry,
     PlannedResource,
     RefusalKind,
     RefusedResource,
-    restore_owner_notices,
 )
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -102,7 +104,21 @@ class Revalidator:
         for approved, fresh in ((job.step, step), (job.removal, removal)):
             if approved and fresh and not self.has_requested_values(fresh):
                 return "a masked value changed, or the request has no hash of it"
+            if approved and fresh and self._has_new_finding(job, approved):
+                return "it has a new finding"
         return ""
+
+    def _has_new_finding(self, job: RevertJob, approved: PlanEntry) -> bool:
+        """Look for an open finding that `live_hash` misses, such as new code, a child or a changed secret."""
+        result = self._find_result(job)
+        if result is None or not approved.drift_hashes:
+            return False
+        found = [
+            finding
+            for finding in result.findings
+            if not finding.suppression or finding.suppression.kind is SuppressionKind.NOT_SELECTED
+        ]
+        return not set(compute_drift_hashes(found)) <= set(approved.drift_hashes)
 
     def _describe_ended_finding(self, job: RevertJob) -> str:
         """Return which finding of a job ended after the request, or ""."""
@@ -136,9 +152,7 @@ def _compare_entry(
     if before is None:
         return ""
     if current is not None:
-        if is_unchanged(before, current):
-            return ""
-        return describe_plan_change(before, current)
+        return find_plan_change(before, current)
 
     if isinstance(before, PlannedResource):
         refusal = before.find_refusal(refused)
@@ -147,37 +161,3 @@ def _compare_entry(
     if not refusal:
         return ""
     return refusal.reason
-
-
-def is_unchanged(before: PlanEntry, current: PlanEntry) -> bool:
-    """Return whether a plan entry is identical to the approved one."""
-    return before.to_dict() == restore_owner_notices(current, before).to_dict()
-
-
-def describe_plan_change(before: PlanEntry, current: PlanEntry) -> str:
-    """Describe how a plan entry differs from the approved one."""
-    if not (isinstance(before, PlannedResource) and isinstance(current, PlannedResource)):
-        return "its undeclared values changed"
-
-    approved, fresh = ({item.path for item in entry.changes} for entry in (before, current))
-    if before.live_hash == current.live_hash:
-        if approved < fresh:
-            return (
-                f"a deploy, or the end of an acceptance or rule, added {', '.join(sorted(fresh - approved))}"
-            )
-        if fresh < approved:
-            # `drift --accept` writes into cdkd's state, and leaves no acceptance to quote.
-            return f"a deploy or an acceptance took {', '.join(sorted(approved - fresh))} out of the plan"
-
-    reasons = []
-    if before.live_hash != current.live_hash:
-        reasons.append("its live values changed")
-    is_replaced = before.physical_id != current.physical_id
-    if is_replaced or _get_baseline_values(before) != _get_baseline_values(current):
-        reasons.append("its expected values or its physical id changed")
-    return " and ".join(reasons) or "its planned update changed"
-
-
-def _get_baseline_values(planned: PlannedResource) -> list[dict[str, Any]]:
-    changes: list[dict[str, Any]] = planned.to_dict()["changes"]
-    return [{name: change[name] for name in ("path", "to") if name in change} for change in changes]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, TypeAlias
+from typing import Any
 
 from driftwarden.core.errors import AlreadyDecided, ApprovalExpired, PlanMismatch, UnknownPlan, UsageError
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
@@ -18,9 +18,7 @@ from driftwarden.gate.documents import (
     shorten_id,
 )
 from driftwarden.gate.run_names import PlanReference
-from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RemovableResource
-
-PlanEntry: TypeAlias = PlannedResource | RemovableResource
+from driftwarden.remediation.model.plan import PlanContent
 
 
 def build_plan_document(content: PlanContent, *, now: datetime) -> PlanDocument:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from typing import Any
+from unittest.mock import ANY
 
 import boto3
 import pytest
@@ -57,7 +58,7 @@ def test_a_plan_is_stored_under_the_hash_of_its_content(gate: GateHarness) -> No
         "rule": "G5",
         "summary": "VisibilityTimeout changed from 30 to 120",
     }
-    assert stored["plan"]["resources"][0]["changes"] == [change | rating]
+    assert stored["plan"]["resources"][0]["changes"] == [change | rating | {"writtenHash": ANY}]
 
 
 def test_same_drift_gives_same_plan(gate: GateHarness) -> None:

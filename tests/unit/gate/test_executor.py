@@ -16,9 +16,8 @@ from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import ResourceRevertResult
 from driftwarden.gate.executor import PlanExecutor
 from driftwarden.gate.expiry import EndedFindings
-from driftwarden.gate.rules import PlanEntry
 from driftwarden.remediation.model.jobs import build_jobs
-from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanScope
+from driftwarden.remediation.model.plan import PlanContent, PlanEntry, PlannedResource, PlanScope
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.settings import ScanSettings

@@ -23,7 +23,6 @@ from driftwarden.gate.documents import (
     Verification,
     VerificationStatus,
 )
-from driftwarden.gate.revalidation import describe_plan_change, is_unchanged
 from driftwarden.gate.rules import (
     DecisionRequest,
     build_decision,
@@ -33,14 +32,13 @@ from driftwarden.gate.rules import (
     validate_plan,
 )
 from driftwarden.gate.verification import determine_run_status, reconcile_results, verify_resources
-from driftwarden.remediation.model.plan import PlanContent, PlannedResource
+from driftwarden.remediation.model.changes import find_plan_change
+from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
 from tests.support.gate.builders import (
     make_decision,
     make_plan,
-    make_removal,
     make_result,
-    make_step,
     make_verification,
 )
 from tests.support.gate.plans import NOW, make_refusal, make_resource
@@ -117,7 +115,7 @@ class TestPlanId:
         assert b"1f3a" not in first.to_json_bytes()
         stored = PlanDocument.model_validate_json(first.to_json_bytes())
         assert stored.plan.resources[0].changes[0].from_ == "***"
-        assert is_unchanged(stored.plan.resources[0], second.plan.resources[0])
+        assert not find_plan_change(stored.plan.resources[0], second.plan.resources[0])
 
 
 class TestDecision:
@@ -173,32 +171,6 @@ class TestDecision:
             build_decision(pending, plan, decision_request(), now=end)
 
 
-class TestPlanEntryComparison:
-    @staticmethod
-    def make_entry(**overrides: Any) -> PlannedResource:
-        return PlannedResource.model_validate(make_resource("Orders", **overrides))
-
-    def test_identical_entry_is_unchanged(self) -> None:
-        assert is_unchanged(self.make_entry(), self.make_entry())
-
-    @pytest.mark.parametrize(
-        ("change", "message"),
-        [
-            ({"liveHash": "e" * 64}, "its live values changed"),
-            ({"physicalId": "other"}, "its expected values or its physical id changed"),
-            (
-                {"changes": [{"path": "VisibilityTimeout", "from": 120, "to": 60}]},
-                "its expected values or its physical id changed",
-            ),
-            ({"warnings": ["messages are lost"]}, "its planned update changed"),
-            ({"leftAlone": ["X"]}, "its planned update changed"),
-        ],
-    )
-    def test_difference_is_described(self, change: dict[str, Any], message: str) -> None:
-        assert not is_unchanged(self.make_entry(), self.make_entry(**change))
-        assert describe_plan_change(self.make_entry(), self.make_entry(**change)) == message
-
-
 class TestRunStatus:
     IN_SYNC = VerificationStatus.IN_SYNC
 
@@ -247,12 +219,6 @@ class TestRunStatus:
 def test_document_with_another_id_than_its_content_is_rejected(plan: PlanDocument) -> None:
     with pytest.raises(PlanMismatch):
         validate_plan(plan.model_copy(update={"plan_id": "0" * 64}), plan.plan_id, REF)
-
-
-def test_change_is_described_for_entries_without_an_expected_value() -> None:
-    plan = make_plan(make_step(), make_resource("Orders", changes=[{"path": "Tags"}]), make_removal())
-    assert describe_plan_change(*plan.resources) == "its expected values or its physical id changed"
-    assert describe_plan_change(plan.removals[0], plan.resources[0]) == "its undeclared values changed"
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,6 @@ from driftwarden.core.answer import YES, Answer
 from driftwarden.core.errors import ApprovalExpired, UnknownPlan
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.gate.documents import Decision, PlanDocument, RunStatus, VerificationStatus
-from driftwarden.gate.revalidation import describe_plan_change
 from driftwarden.gate.rules import (
     build_already_decided_error,
     build_decision,
@@ -22,7 +21,6 @@ from driftwarden.gate.rules import (
 )
 from driftwarden.gate.verification import determine_run_status, reconcile_results, verify_resources
 from driftwarden.remediation.apply.remaining import RemainingDrift
-from driftwarden.remediation.model.plan import PlannedResource
 from driftwarden.remediation.model.status import RevertStatus
 from tests.support.gate.plans import EXECUTION, NOW, make_resource
 
@@ -77,17 +75,6 @@ def test_late_decision_is_told_who_decided(decision: Decision) -> None:
     anonymous = decision.model_copy(update={"decided_by": None})
     delivered = str(build_already_decided_error(anonymous, delivered_now=True))
     assert f"approve {stands} It had not reached the waiting run" in delivered
-
-
-def test_plan_change_names_every_cause(plan: PlanDocument) -> None:
-    before, (removal,) = plan.plan.resources[0], plan.plan.removals
-    changes = [{"path": "DelaySeconds", "from": 120, "to": 30}]
-    moved = PlannedResource.model_validate(make_resource("Orders", liveHash="e" * 64, changes=changes))
-    assert (
-        describe_plan_change(before, moved)
-        == "its live values changed and its expected values or its physical id changed"
-    )
-    assert describe_plan_change(before, removal) == "its undeclared values changed"
 
 
 @pytest.mark.parametrize(

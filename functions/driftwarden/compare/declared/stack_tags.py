@@ -45,7 +45,7 @@ def list_live_stack_tags(record: ResourceState, live: Properties) -> set[tuple[s
 def add_stack_tags(record: ResourceState, tags: Iterable[tuple[str, str]]) -> Properties:
     """Return the declared properties with the given results of `list_live_stack_tags`."""
     properties = dict(record.properties)
-    for name, key in tags:
+    for name, key in sorted(tags):
         is_list = "array" in get_root_context(record.resource_type).get_child(name).shape.json_types
         # This stands for the live tags, which supply only the key and the format.
         sample: Any = {key: ""}

@@ -21,7 +21,7 @@ def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mappi
 
     For example, S3 nests a lifecycle rule's conditions: `{Filter: {Prefix: logs}}` becomes `{Prefix: logs}`.
     """
-    for key in value.keys() - prop.shape.properties.keys():
+    for key in sorted(value.keys() - prop.shape.properties.keys()):
         convert = prop.rules.field_converters.get((*prop.schema_path, key))
         if convert and isinstance(value[key], Mapping):
             other_fields = {name: item for name, item in value.items() if name != key}

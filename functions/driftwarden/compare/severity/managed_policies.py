@@ -43,7 +43,7 @@ def classify_managed_policies(resource_type: str, change: Difference) -> list[Se
     # A change can be one element. Its `parent` has the whole list, which shows what the policy replaced.
     detached = recorded - _to_string_set((change.parent or change).live)
     severities = []
-    for arn in live - recorded:
+    for arn in sorted(live - recorded):
         name = arn.rsplit("/", 1)[-1]
         if _QUARANTINE_POLICY.search(arn):
             severities.append(_LEAKED_KEY)

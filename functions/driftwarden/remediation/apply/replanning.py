@@ -1,7 +1,7 @@
 """Plan an approved job again from a new read, to get the values to send.
 
 A stored plan has only redacted values, so it cannot be sent. A job has a step (the changes that restore
-expected values), a removal of undeclared values, or both. Each must come out as it was approved.
+expected values), a removal of undeclared values, or both. Each must have the approved writes.
 
 The `drifted` of the desired properties names those that need a write.
 All paths here are printed paths: the redacted paths by which findings and plans name a value.
@@ -16,8 +16,9 @@ from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.model import PropertyPath
 from driftwarden.remediation.apply.child_removal import select_removals
 from driftwarden.remediation.apply.evidence import explain_replanning
+from driftwarden.remediation.model.changes import find_plan_change
 from driftwarden.remediation.model.jobs import RevertJob
-from driftwarden.remediation.model.plan import RefusalKind, restore_owner_notices
+from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.removal import ResolvedRemoval, plan_removal
@@ -77,7 +78,7 @@ class Replanner:
     check_access: AccessCheck | None
 
     def plan(self) -> ApprovedWork:
-        """Return what to send. Raises PlanNotApplicable unless it equals the selected plan entries."""
+        """Return what to send. Raises PlanNotApplicable unless the approval still covers it."""
         job = self.job
         restored = self._plan_step()
         restored_paths: frozenset[PropertyPath] = frozenset()
@@ -105,7 +106,7 @@ class Replanner:
             return unchanged
 
         planned, refusals = self._plan_all_changes()
-        if planned and not restore_owner_notices(planned.step, approved).matches(approved):
+        if planned and find_plan_change(approved, planned.step):
             raise PlanNotApplicable(
                 RevertStatus.CHANGED, self._explain_mismatch("the resource changed since planning")
             )
@@ -136,7 +137,7 @@ class Replanner:
         if planned:
             step = planned.step
         resolved = plan_removal(self.scanned, self.scanner, self.settings.only, step, self.check_access)
-        if resolved and not restore_owner_notices(resolved.removal, approved).matches(approved):
+        if resolved and find_plan_change(approved, resolved.removal):
             reason = self._explain_mismatch("its undeclared values changed since planning")
             raise PlanNotApplicable(RevertStatus.CHANGED, reason)
         return resolved

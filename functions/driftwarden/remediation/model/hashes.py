@@ -13,9 +13,11 @@ from driftwarden.compare.differ.autoscaling import get_autoscaled_paths
 from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import Properties, ResourceState
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.redacted import Redacted, RedactedPath
 from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
 from driftwarden.secrets import ResolvedBaseline, mask_value
 from driftwarden.secrets.output.findings import strip_fingerprints
@@ -45,6 +47,19 @@ def compute_live_hash(
     skipped = rules.service_written.union(rules.schema.read_only, get_autoscaled_paths(record, context))
     masked = {key: mask_value((key,), value, baseline, record) for key, value in live.items()}
     return compute_hash(_drop_volatile(masked, (), skipped))
+
+
+def compute_drift_hashes(findings: Iterable[Finding]) -> tuple[str, ...]:
+    """Return the sorted hashes of the paths and live values of findings."""
+    return tuple(sorted(compute_redacted_hash(item.path, item.live) for item in findings))
+
+
+def compute_redacted_hash(path: RedactedPath, value: Redacted) -> str:
+    """Return a short hash of a value or ABSENT at a path. It ignores list order and what a mask hides."""
+    content: dict[str, Any] = {"path": format_path(path)}
+    if value is not ABSENT:
+        content["value"] = to_json_value(value)
+    return compute_hash(_drop_volatile(content, (), frozenset()))[:32]
 
 
 def compute_values_hash(differences: Iterable[Difference]) -> str:

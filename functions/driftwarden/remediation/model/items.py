@@ -80,6 +80,7 @@ class PlanItem(ExtensibleModel):
     `concern` says why a gate request for a stack leaves it out, and `concernKind` on what evidence.
     `dependents` are applied with the item.
     `follow_ups` are the steps, each ending in its command, without which the item does not take effect.
+    `writtenHash` stands for the value that a change really writes, which can keep parts of the live one.
     """
 
     path: PrintedPath
@@ -104,6 +105,7 @@ class PlanItem(ExtensibleModel):
     follow_ups: tuple[str, ...] = ()
     from_: Redacted = Field(default=_NULL, alias="from")
     to: Redacted = _NULL
+    written_hash: str = ""
     _masked_hash: str = PrivateAttr(default="")
 
     def set_masked_hash(self, value_hash: str) -> Self:

@@ -79,8 +79,6 @@ class ResourceChecks:
 
     def find_concern(self, write: ItemWrite, safeguards: Sequence[Safeguard]) -> Concern | None:
         """Return the most important concern about a write, if it has any."""
-        # Only a safeguard that reopens access counts. The others can stop applying during a run, and the
-        # item must then still equal the approved one.
         concerns = [Concern(item.reason, Mark.REOPENS_ACCESS) for item in safeguards if item.reopens_access]
         for change in write.changes:
             if change.path in write.replaced:

@@ -29,7 +29,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, Severity, SeverityLevel
 from driftwarden.core.property_paths import overlaps
-from driftwarden.remediation.model.hashes import compute_values_hash
+from driftwarden.remediation.model.hashes import compute_redacted_hash, compute_values_hash
 from driftwarden.remediation.model.items import (
     DependentChange,
     PlanItem,
@@ -108,6 +108,7 @@ class ItemBuilder:
             fields["details"] = (f"writes {format_json(strip_fingerprints(finding.expected))}",)
 
         written = self._redact_values(change)
+        fields["written_hash"] = compute_redacted_hash(written.path, written.expected)
         if from_snapshot:
             finding = replace(finding, expected=written.expected)
         item = PlannedChange.from_finding(finding, written, **fields)

@@ -27,7 +27,7 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, PropertyPath, StackState
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
-from driftwarden.remediation.model.hashes import compute_live_hash
+from driftwarden.remediation.model.hashes import compute_drift_hashes, compute_live_hash
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import PlannedResource, PlanRisk, RemovableResource, sort_by_severity
 from driftwarden.remediation.plan.checks import ResourceChecks
@@ -163,6 +163,7 @@ class _RemovalPlanner:
             construct_path=self.result.resource.construct_path,
             items=sort_by_severity(items),
             live_hash=compute_live_hash(self.record, self.baseline, self.live, self.context),
+            drift_hashes=compute_drift_hashes(self.result.findings),
         )
         return ResolvedRemoval(removal=removal, corrections=corrections, risks=risks)
 

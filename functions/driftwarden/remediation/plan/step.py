@@ -21,7 +21,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome, Properties, PropertyPath
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import RedactedPath
-from driftwarden.remediation.model.hashes import compute_live_hash
+from driftwarden.remediation.model.hashes import compute_drift_hashes, compute_live_hash
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.plan import (
     PlannedResource,
@@ -212,6 +212,7 @@ class StepPlanner:
             kept=self._redact_all(map(format_path, kept)),
             warnings=self._redact_all(item.text for item in warnings if item not in own),
             live_hash=compute_live_hash(self.record, self.baseline, self.live, self.context),
+            drift_hashes=compute_drift_hashes(self.result.findings),
         )
         return ResolvedStep(step=step, desired=desired, risks=risks)
 

@@ -54,7 +54,7 @@ def _find_unreadable(
         if gap.reason != UNSUPPORTED_REASON:
             continue
         reason = f"the update would also replace {format_path(gap.path)}, and {gap.reason}; {RESTORE_BY_HAND}"
-        for name in desired.drifted:
+        for name in sorted(desired.drifted):
             if _may_replace(record, name, gap.path):
                 blockers[name] = Blocker(RefusalKind.REFUSED, reason)
     return blockers
@@ -113,7 +113,7 @@ def _find_coupled(
         if blocked := names & refused.keys():
             operation = list_write_operations(write)[0].operation
             reason = f"{operation} sends it together with {min(blocked)}, which is refused"
-            for name in names - refused.keys():
+            for name in sorted(names - refused.keys()):
                 blockers[name] = Blocker(RefusalKind.REFUSED, f"{name}: {reason}")
     return blockers
 

@@ -120,7 +120,7 @@ def exclude_properties(
     desired: DesiredProperties, names: Collection[str], live: Properties
 ) -> DesiredProperties:
     """Return a copy of `desired` in which the named properties keep their live values."""
-    kept = {name: live.get(name, ABSENT) for name in desired.drifted if name in names}
+    kept = {name: live.get(name, ABSENT) for name in sorted(desired.drifted) if name in names}
     values = {name: value for name, value in (desired.values | kept).items() if value is not ABSENT}
     return replace(desired, values=values, drifted=desired.drifted - kept.keys())
 

@@ -37,7 +37,7 @@ def fill_unmodeled_fields(
     The paths are added to `context.unmodeled_paths`. Because the fields keep their values, an accept or a
     revert of a neighbouring field does not drop them. Sends no request.
     """
-    for name in {str(change.path[0]) for change in changes}:
+    for name in dict.fromkeys(str(change.path[0]) for change in changes):
         if name in context.spec.readable_properties:
             value = live.get(name, ABSENT)
             filled = _fill(context, expected.get(name), value, (name,))

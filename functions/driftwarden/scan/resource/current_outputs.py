@@ -83,7 +83,7 @@ def _insert_outputs(
     record: ResourceState, outputs: CurrentOutputs, paths: set[PropertyPath]
 ) -> ResourceState:
     """Return the record with the outputs' values in place of the unknown values within `paths`."""
-    for path in paths:
+    for path in sorted(paths, key=str):
         inserted = [known for known in outputs.paths if is_within(known, [path])]
         record = replace(
             record,

@@ -165,7 +165,7 @@ def _is_known(value: Any) -> bool:
 
 def _select_cause(problems: Mapping[UnresolvedReference, None]) -> NotComparedCause | None:
     """Prefer REFUSED over other causes, because the user can fix it."""
-    causes = {problem.cause for problem in problems}
+    causes = [problem.cause for problem in problems]
     if NotComparedCause.REFUSED in causes:
         return NotComparedCause.REFUSED
     return next(iter(causes), None)

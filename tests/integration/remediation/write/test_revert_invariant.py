@@ -16,103 +16,28 @@ import pytest
 
 from driftwarden.compare.rules.elements import iter_differing_elements
 from driftwarden.core.formatting.paths import format_path, parse_path
-from driftwarden.core.model import LiveResource, PropertyPath, SourceKind
+from driftwarden.core.model import PropertyPath, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.apply import replanning, writer
+from driftwarden.remediation.apply import replanning
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.write import desired
-from driftwarden.remediation.write.dry_run import DryRun, DryRunner
-from driftwarden.remediation.write.update import UpdateContext
-from driftwarden.resources.registry import get_declaration, list_types
-from driftwarden.resources.schema import get_schema
-from driftwarden.scan.resource import jobs
-from driftwarden.scan.resource import scanner as resource
+from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
 from tests.support.cloudformation.fake import FakeCloudFormation, use_physical_ids
-from tests.support.resources.schema_values import edit_scalar, generate_value, iter_leaf_paths
+from tests.support.reverts.random_drift import WRITABLE, generate_drifted_rows, use_dictionary_as_aws
 from tests.support.reverts.sandbox import BUCKET, KEY, REF, Sandbox
 from tests.support.sweeps import build_type_cases
 
-WRITABLE = {
-    spec.name: sorted({path.partition(".")[0] for path, prop in spec.properties.items() if any(prop.writes)})
-    or sorted(spec.properties)
-    for spec in list_types()
-    if spec.writes
-}
-# Cloud Control writes the other properties. A single flag would be toggled back by an even number of edits.
-WRITABLE["AWS::CloudWatch::CompositeAlarm"] += ["AlarmDescription", "OKActions"]
 EXAMPLES = 16
 Location = tuple[str, PropertyPath]
 
 
 @pytest.fixture
 def cloud(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
-    """Live properties by logical id."""
-    live: dict[str, Any] = {}
-
-    def write(update: UpdateContext) -> None:
-        name = update.record.logical_id
-        kept = {key: value for key, value in live[name].items() if key not in update.drifted}
-        live[name] = kept | {key: value for key, value in update.desired.items() if key in update.drifted}
-
-    for module in (resource, writer):
-        monkeypatch.setattr(
-            module, "run_read", lambda read: LiveResource(copy.deepcopy(live[read.record.logical_id]))
-        )
-    monkeypatch.setattr(jobs, "plan_batch_requests", lambda _: [])
-    monkeypatch.setattr(resource, "find_parent_type", lambda _: None)
-    monkeypatch.setattr(writer, "apply_update", write)
-    monkeypatch.setattr(DryRunner, "run", lambda *_: DryRun())  # Random values make no valid request.
-    return live
-
-
-def edit_randomly(properties: dict[str, Any], rng: random.Random) -> dict[str, Any]:
-    """Change, delete and add values."""
-    live = copy.deepcopy(properties)
-    for number in range(6):
-        if not (paths := list(iter_leaf_paths(live))):
-            break
-        *parents, key = rng.choice(paths)
-        node: Any = live
-        for parent in parents:
-            node = node[parent]
-        action = rng.choice(("change", "change", "delete", "add"))
-        if action == "delete" and len(node) > 1:
-            del node[key]
-        elif action == "add" and parents and isinstance(node, dict):
-            node[f"Added{number}"] = "manually"
-        else:
-            node[key] = edit_scalar(node[key])
-    return live
-
-
-def create_drifted_stack(
-    sandbox: Sandbox, cloud: dict[str, Any], type_name: str, names: list[str], rng: random.Random
-) -> None:
-    schema = get_schema(type_name)
-    assert schema is not None
-    rows = {}
-    for logical_id in (f"R{number}" for number in range(EXAMPLES)):
-        values = {
-            name: generate_value(schema.root.get_field(name), rng, 1)
-            for name in rng.sample(names, min(4, len(names)))
-        }
-        values = {name: value for name, value in values.items() if value is not None}
-        cloud[logical_id] = edit_randomly(values, rng)
-        if len(values) > 1 and rng.choice((True, False)):
-            values.popitem()  # The live value is now undeclared.
-        capture = rng.choice(({}, {"observedProperties": values}))
-        rows[logical_id] = {
-            "physicalId": logical_id,
-            "resourceType": type_name,
-            "properties": values,
-            **capture,
-        }
-    state = {"version": 8, "stackName": REF.name, "region": REF.region, "resources": rows}
-    sandbox.client("s3").put_object(Bucket=BUCKET, Key=KEY, Body=json.dumps(state))
+    return use_dictionary_as_aws(monkeypatch)
 
 
 def ignore_randomly(sandbox: Sandbox, rng: random.Random) -> list[Location]:
@@ -165,7 +90,9 @@ def check_random_revert(
     cfn: FakeCloudFormation | None = None,
 ) -> None:
     rng = random.Random(type_name)  # noqa: S311
-    create_drifted_stack(sandbox, cloud, type_name, names, rng)
+    rows = generate_drifted_rows(cloud, type_name, names, rng, EXAMPLES)
+    state = {"version": 8, "stackName": REF.name, "region": REF.region, "resources": rows}
+    sandbox.client("s3").put_object(Bucket=BUCKET, Key=KEY, Body=json.dumps(state))
     if cfn:
         cfn.deploy_state(REF.name, sandbox.document["resources"])
         sandbox.source = open_source(SourceKind.CLOUDFORMATION, sandbox.clients)

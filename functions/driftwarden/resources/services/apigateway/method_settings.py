@@ -66,7 +66,7 @@ def _build_method_key(declared: Mapping[str, Any]) -> tuple[str, str]:
 def _read_method_setting(declared: Mapping[str, Any], responses: Mapping[str, Any]) -> dict[str, Any]:
     response = responses.get("/".join(_build_method_key(declared)), {})
     setting = {name: declared[name] for name in ("ResourcePath", "HttpMethod") if name in declared}
-    for name in declared.keys() - setting.keys():
+    for name in sorted(declared.keys() - setting.keys()):
         value = response.get(to_camel_case(name))
         if value is not None:
             setting[name] = value

@@ -111,7 +111,7 @@ class UndeclaredComparison:
         self._watched_names = (
             list_watched_names(self._record.resource_type) - (self._result.live or {}).keys()
         )
-        for name in self._watched_names:
+        for name in sorted(self._watched_names):
             stored = self._encoder.restore(self._stored.get(name, ABSENT), self._current.get(name, ABSENT))
             merged = watched.merge(name, stored)
             self._expected = replace_value(self._expected, (name,), merged)

@@ -1,0 +1,98 @@
+"""Decide whether an approval still covers a resource that was planned again.
+
+An approval covers the writes, and not their wording. It is void if:
+
+- the physical id differs, or a path, a live value, a written value or a dependent change;
+- a masked value differs;
+- an item has a new mark or safeguard;
+- the resource has a finding that is new, or has another value.
+
+Other drift that has ended, as after another approved revert, voids nothing. The gate has further checks, in
+`gate/revalidation.py`.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.remediation.model.hashes import compute_hash
+from driftwarden.remediation.model.items import PlanItem, PlannedRemoval
+from driftwarden.remediation.model.plan import PlanEntry, PlannedResource
+from driftwarden.secrets.output.findings import strip_fingerprints
+
+_NEW_LIVE_VALUES: Final = "its live values changed"
+
+
+def find_plan_change(approved: PlanEntry, fresh: PlanEntry) -> str:
+    """Return why the approval of an entry does not cover a fresh one, as a redacted clause, or ""."""
+    before = {item.path: item for item in approved.writes}
+    pairs = [(before[item.path], item) for item in fresh.writes if item.path in before]
+
+    if reason := _find_path_change(approved, fresh) or _find_value_change(approved, fresh, pairs):
+        if isinstance(approved, PlannedResource):
+            return reason
+        return "its undeclared values changed"
+    if not all(_has_same_effect(old, new) for old, new in pairs):
+        return "its planned update changed"
+    if guarded := [new.path or "the deletion" for old, new in pairs if _list_guards(new) - _list_guards(old)]:
+        return f"the revert of {', '.join(guarded)} has a risk that the plan did not show"
+    return ""
+
+
+def _find_path_change(approved: PlanEntry, fresh: PlanEntry) -> str:
+    before, after = ({item.path for item in entry.writes} for entry in (approved, fresh))
+    if before == after:
+        return ""
+    if approved.live_hash != fresh.live_hash:
+        return _NEW_LIVE_VALUES
+    if added := after - before:
+        return f"a deploy, or the end of an acceptance or rule, added {', '.join(sorted(added))}"
+    # `drift --accept` writes into cdkd's state, and leaves no acceptance to quote.
+    return f"a deploy or an acceptance took {', '.join(sorted(before - after))} out of the plan"
+
+
+def _find_value_change(approved: PlanEntry, fresh: PlanEntry, pairs: list[tuple[PlanItem, PlanItem]]) -> str:
+    reasons = []
+    if _has_new_drift(approved, fresh) or not all(_has_same_live_value(old, new) for old, new in pairs):
+        reasons.append(_NEW_LIVE_VALUES)
+    is_replaced = (approved.type, approved.physical_id) != (fresh.type, fresh.physical_id)
+    if is_replaced or not all(_has_same_fields(old, new, {"to"}) for old, new in pairs):
+        reasons.append("its expected values or its physical id changed")
+    return " and ".join(reasons)
+
+
+def _has_new_drift(approved: PlanEntry, fresh: PlanEntry) -> bool:
+    # This test is first, because a read of one resource has findings that the scan of its stack drops, such
+    # as a security group's copy of a separate rule.
+    if approved.live_hash == fresh.live_hash:
+        return False
+    # A plan of an earlier release does not say which drift it saw.
+    return not approved.drift_hashes or not set(fresh.drift_hashes) <= set(approved.drift_hashes)
+
+
+def _has_same_live_value(approved: PlanItem, fresh: PlanItem) -> bool:
+    """A stored item has no `masked_hash`. The gate checks its masked values with an HMAC."""
+    return _has_same_fields(approved, fresh, {"from_"}) and approved.masked_hash in ("", fresh.masked_hash)
+
+
+def _has_same_effect(approved: PlanItem, fresh: PlanItem) -> bool:
+    dependents = {"dependents": {"__all__": {"path", "from_", "to"}}}
+    return _has_same_fields(approved, fresh, dependents) and approved.written_hash in ("", fresh.written_hash)
+
+
+def _has_same_fields(approved: PlanItem, fresh: PlanItem, fields: Any) -> bool:
+    """Null and absent values differ. The masks of a stored item have no fingerprints."""
+    before, after = (item.model_dump(include=fields, exclude_unset=True) for item in (approved, fresh))
+    return compute_hash(before) in (compute_hash(after), compute_hash(strip_fingerprints(after)))
+
+
+def _list_guards(item: PlanItem) -> set[str]:
+    """Return which guards an item has, without their wording."""
+    guards = {
+        "reopens access": item.reopens_access,
+        "restarts": item.restarts,
+        "safeguard": item.safeguard,
+        "unknown owner": item.is_owner_unknown,
+        "not removable": isinstance(item, PlannedRemoval) and item.cannot,
+    }
+    return {name for name, value in guards.items() if value}

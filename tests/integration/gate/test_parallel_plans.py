@@ -1,0 +1,53 @@
+"""What happens on a resource between the approval of a plan and its execution."""
+
+from __future__ import annotations
+
+import json
+
+import boto3
+import pytest
+
+from tests.support.gate.actions import open_request
+from tests.support.gate.edited_stack import Stack, stack
+
+__all__ = ["stack"]
+
+BLOCKS = ("BlockPublicAcls", "BlockPublicPolicy", "IgnorePublicAcls", "RestrictPublicBuckets")
+
+
+@pytest.mark.parametrize("stack", ["gate cloudformation", "gate cdkd"], indirect=True)
+def test_second_plan_keeps_the_revert_of_the_first(stack: Stack) -> None:
+    gate, s3 = stack.gate, boto3.client("s3")
+    declared = dict.fromkeys(BLOCKS, True)
+    s3.create_bucket(Bucket="files")
+    edited = declared | dict.fromkeys(BLOCKS[:2], False)
+    s3.put_public_access_block(Bucket="files", PublicAccessBlockConfiguration=edited)
+    stack.declare("Files", "S3::Bucket", "files", PublicAccessBlockConfiguration=declared)
+    stack.deploy()
+    plans = [gate.plan(findings=[row["id"]]) for row in stack.findings if "BlockPublic" in row["path"]]
+    assert len(plans) == 2
+    for number, plan in enumerate(plans):
+        gate.request_approval(plan, token=f"token-{number}")
+        gate.decide(plan, by=f"d-{number}")
+    assert [gate.execute(plan) for plan in plans] == [{"results": {"reverted": 1}}] * 2
+    assert s3.get_public_access_block(Bucket="files")["PublicAccessBlockConfiguration"] == declared
+
+
+def test_secret_that_is_replaced_after_the_approval_voids_it(stack: Stack) -> None:
+    gate, url = stack.gate, stack.gate.queues["Orders"]
+    old, new = "planted-Zq81vTk4-password", "planted-Hm27wRp9-password"
+    boto3.client("secretsmanager").create_secret(Name="db", SecretString=old)
+    tags = [{"Key": "db", "Value": "{{resolve:secretsmanager:db}}"}]
+    stack.declare("Orders", "SQS::Queue", url, VisibilityTimeout=30, Tags=tags)
+    gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"db": old})
+    gate.drift("Orders")
+    stack.deploy()
+    plan = open_request(
+        gate, findings=[row["id"] for row in stack.findings if row["path"] == "VisibilityTimeout"]
+    )
+    gate.decide(plan)
+    gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"db": new})
+    assert gate.execute(plan) == {"results": {"changedSincePlanned": 1}}
+    documents = json.dumps([gate.list_documents("plans"), gate.list_documents("results")])
+    assert "it has a new finding" in documents
+    assert "planted" not in documents
