@@ -94,6 +94,11 @@ class Severity:
         return self.rule == LEAKED_KEY_RULE
 
     @property
+    def is_guess(self) -> bool:
+        """Whether no rule covers the change, so that it was rated by its names. See `inference.py`."""
+        return self.rule.startswith("G-")
+
+    @property
     def highest_level(self) -> SeverityLevel:
         """The more severe of `level` and `built_in_level`."""
         return min(self.level, self.built_in_level or self.level, key=lambda level: level.rank)

@@ -247,7 +247,7 @@ def test_secret_is_restored_but_never_output(gate: GateHarness, leaks: Callable[
     gate.record(Tags=[{"Key": "login", "Value": reference}])
     for url in gate.queues.values():
         gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"login": f"old-{SECRET}"})
-    assert "the revert restores a credential" in gate.plan()["why"]
+    assert "the revert restores a masked value" in gate.plan()["why"]
     plan = gate.plan(findings=[get_id(name, "Tags.login") for name in gate.queues])
     gate.request_approval(plan)
     response = gate.decide(plan)

@@ -44,21 +44,33 @@ class ConcernKind(StrEnum):
 
 
 class Concern(NamedTuple):
-    """Why a write needs its finding's id. `reason` names no value, and can follow "because"."""
+    """Why a write needs its finding's id.
+
+    Attributes:
+        reason: Names no value, and can follow "because".
+        warning: What the write's warning says, unless that is `reason`.
+        rules: Ids of the severity rules that say the same.
+    """
 
     reason: str
     mark: Mark | None = None
     kind: ConcernKind = ConcernKind.KNOWN
+    warning: str = ""
+    rules: tuple[str, ...] = ()
 
     @property
-    def rank(self) -> int:
-        """Sort order: by mark, and then a known effect before an unknown one."""
-        return [*Mark, None].index(self.mark) + (self.kind is ConcernKind.UNKNOWN)
+    def rank(self) -> tuple[int, bool, bool]:
+        """Sort order: by mark, and then from the strongest evidence to the weakest."""
+        position = [*Mark, None].index(self.mark)
+        return position, self.kind is ConcernKind.UNKNOWN, self.kind is ConcernKind.GUESS
 
 
-UNKNOWN_EFFECT: Final = Concern(
-    "the revert's effect on access and data is not known", kind=ConcernKind.UNKNOWN
+_MAY_BE_DELIBERATE: Final = "the edit may be deliberate, for example to stop an attack"
+SUSPECTED: Final = Concern(
+    _MAY_BE_DELIBERATE, kind=ConcernKind.GUESS, warning=f"{_MAY_BE_DELIBERATE}, so ask its author"
 )
+"""A guess decides like any other concern. It names no consequence, because that would often be false."""
+UNKNOWN_EFFECT: Final = SUSPECTED._replace(kind=ConcernKind.UNKNOWN)
 UNREAD_GROUP: Final = Concern("the group's policies may deny access")
 
 
@@ -73,4 +85,7 @@ def can_undo_do_harm(rule: str, *, is_stricter: bool) -> bool:
 def build_concern(severity: Severity) -> Concern:
     """Return the concern about a write that would have this severity if it were drift."""
     mark = Mark.REOPENS_ACCESS if ACCESS_RULE.match(severity.rule) else None
-    return Concern(f"the revert has this result: {severity.reason}", mark)
+    if severity.is_guess or not severity.reason:
+        return SUSPECTED._replace(mark=mark)
+    reason = f"the revert has this result: {severity.reason}"
+    return Concern(reason, mark, warning=severity.reason, rules=(severity.rule,))

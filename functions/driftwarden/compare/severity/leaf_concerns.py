@@ -7,15 +7,16 @@ no concern only if it is stricter, or if it changes a tag, a description or a pl
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Final
 
 from driftwarden.compare.severity import triggers
 from driftwarden.compare.severity.concerns import (
     ACCESS_RULE,
+    SUSPECTED,
     UNKNOWN_EFFECT,
     UNREAD_GROUP,
     Concern,
-    ConcernKind,
     Mark,
     build_concern,
 )
@@ -28,7 +29,7 @@ from driftwarden.compare.severity.size import ZERO, get_leaf_property
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.values import is_unset, parse_number
 from driftwarden.compare.severity.words import compile_words, is_active, is_name, is_off, to_snake_case
-from driftwarden.core.model import ABSENT, UNKNOWN, SeverityLevel
+from driftwarden.core.model import ABSENT, UNKNOWN, Severity, SeverityLevel
 
 _METADATA_RULE: Final = "C-TEXT"
 _GROUP_MEMBERSHIP_RULE: Final = "A-GROUP"
@@ -56,13 +57,10 @@ _PLAIN_TEXT: Final = re.compile(
 )
 """Words (`read-only`) or a keyword (`DEBUG`). Other text may be a credential, an address or a program."""
 _INCIDENT: Final = re.compile(r"(?i)quarantin|isolat|incident|forensic|compromis|lock.?down|legal.?hold")
-_REPLACES_ACCESS: Final = Concern(
-    "the revert replaces a role, a network or another access control", Mark.REOPENS_ACCESS
-)
-_SWITCHES_ON: Final = Concern("the revert switches something back on", kind=ConcernKind.GUESS)
+_REMOVES_ACCESS_VALUE: Final = Concern("the revert removes a value that controls access", Mark.REOPENS_ACCESS)
 _ADMITS_CALLERS: Final = compile_words(
     "key user certificate credentials? access anchor profile authorizer distribution accelerator endpoint "
-    "work_group throttl[a-z]* limit quota concurren[a-z]* connections weight validity session"
+    "work_group throttl[a-z]* limit quota concurren[a-z]* connections validity session"
 )
 """Types and limits that keep callers out while they are off or zero. Others only stop work."""
 _CALLER_CHECK: Final = compile_words("signing_behavior trusted_(?:key_groups|signers) authorization_scopes")
@@ -74,14 +72,17 @@ def find_leaf_concern(write: LeafChange, resource_type: str) -> Concern | None:
     if risk := rate_leaf(write, resource_type):
         return build_concern(risk)
     if _removes_incident_marker(write):
-        return Concern("the revert removes the mark of an incident")
+        return SUSPECTED
 
     edit = LeafChange(write.path, before=write.after, after=write.before)
     edit_severity = classify_leaf(edit, resource_type)
     was_scaled_to_zero = rate_leaf(edit, resource_type) is ZERO
     was_switched_off = edit_severity.rule in _OFF_RULES and edit_severity.level is SeverityLevel.HIGH
+    if was_switched_off and not edit_severity.is_guess:
+        mark = _choose_restart_mark(write, resource_type)
+        return Concern("the revert switches the resource back on", mark, rules=(edit_severity.rule,))
     if was_scaled_to_zero or was_switched_off:
-        return _build_restart_concern(write, resource_type)
+        return SUSPECTED._replace(mark=_choose_restart_mark(write, resource_type))
 
     if edit_severity.rule != _METADATA_RULE:
         concern = _check_rating(write, resource_type)
@@ -96,11 +97,12 @@ def find_leaf_concern(write: LeafChange, resource_type: str) -> Concern | None:
     return None
 
 
-def _build_restart_concern(write: LeafChange, resource_type: str) -> Concern:
+def _choose_restart_mark(write: LeafChange, resource_type: str) -> Mark:
     """To enable a key reopens access. To enable a schedule only restarts it."""
     name = to_snake_case([resource_type.rpartition("::")[2], *map(str, write.path)])
-    mark = Mark.REOPENS_ACCESS if _ADMITS_CALLERS.search(name) else Mark.RESTARTS
-    return _SWITCHES_ON._replace(mark=mark)
+    if _ADMITS_CALLERS.search(name):
+        return Mark.REOPENS_ACCESS
+    return Mark.RESTARTS
 
 
 def _adds_caller_check(write: LeafChange) -> bool:
@@ -136,10 +138,8 @@ def _check_rating(write: LeafChange, resource_type: str) -> Concern | None:
     if is_certainly_stricter:
         return None
 
-    if rule_ids := _list_matching_high_rules(write, resource_type):
-        if any(map(ACCESS_RULE.match, rule_ids)):
-            return _REPLACES_ACCESS
-        return UNKNOWN_EFFECT
+    if matches := _list_high_ratings(write, resource_type):
+        return _check_undirected(write, matches)
 
     # Names can mislead about a switch: turning on `PasswordAuthentication` only sounds stricter.
     is_probably_stricter = tightening is not None and not _switches_on(write)
@@ -150,9 +150,19 @@ def _check_rating(write: LeafChange, resource_type: str) -> Concern | None:
     return _check_setting(write, resource_type)
 
 
-def _list_matching_high_rules(write: LeafChange, resource_type: str) -> list[str]:
+def _check_undirected(write: LeafChange, severities: Sequence[Severity]) -> Concern:
+    """Check a write that matches rules for which neither direction is safe, such as that for another role."""
+    access = next((item for item in severities if ACCESS_RULE.match(item.rule)), None)
+    if access is None:
+        return UNKNOWN_EFFECT
+    if is_unset(write.after):  # The rule's text is about another value.
+        return _REMOVES_ACCESS_VALUE._replace(rules=(access.rule,))
+    return build_concern(access)
+
+
+def _list_high_ratings(write: LeafChange, resource_type: str) -> list[Severity]:
     return [
-        rule.id
+        rule.severity
         for rule in get_rules_for_path(resource_type, write.path)
         if rule.level.is_at_least(SeverityLevel.HIGH) and rule.when(write.before, write.after)
     ]
@@ -169,14 +179,11 @@ def _check_switch(write: LeafChange, resource_type: str) -> Concern:
         after = get_leaf_property(resource_type, write.path).get_initial_value()
     if after not in (ABSENT, UNKNOWN):
         if is_active(after):
-            return _SWITCHES_ON
+            return SUSPECTED
         return UNKNOWN_EFFECT
     if "*" in write.path:
         return UNKNOWN_EFFECT  # AWS fills each list element with such values.
-    return Concern(
-        "the revert removes a setting that is off or zero, and whose default is not known",
-        kind=ConcernKind.GUESS,
-    )
+    return SUSPECTED
 
 
 def _check_setting(write: LeafChange, resource_type: str) -> Concern | None:
@@ -190,10 +197,10 @@ def _check_setting(write: LeafChange, resource_type: str) -> Concern | None:
         return None
     if _switches_on(write):
         if is_limit:
-            return _build_restart_concern(write, resource_type)
+            return SUSPECTED._replace(mark=_choose_restart_mark(write, resource_type))
         return _check_switch(write, resource_type)
     if is_limit and not (triggers.decreases | triggers.becomes_set)(before, after):
-        return Concern("the revert raises or removes a limit", kind=ConcernKind.GUESS)
+        return SUSPECTED
 
     is_text = is_name(after)
     # A list element or a keyword that is put back can enable a feature, such as a table's stream.

@@ -7,13 +7,15 @@ only one way is unsafe, such as turning encryption off. Replacing one role with 
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.severity.access_changes import classify_access_change
-from driftwarden.compare.severity.leaf_changes import LeafChange, split_change
+from driftwarden.compare.severity.leaf_changes import LeafChange, split_change, split_document
 from driftwarden.compare.severity.preparation import prepare_change
 from driftwarden.compare.severity.retention import SHORTER_RETENTION, shortens_retention
+from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.size import ZERO, rate_size
 from driftwarden.core.difference import Difference
@@ -48,14 +50,23 @@ def classify_update(record: ResourceState, path: PropertyPath, live: Any, desire
 
 
 def rate_leaf(leaf: LeafChange, resource_type: str) -> Severity | None:
-    """Return the highest severity among the rules with a direction, if any matches."""
+    """Return the highest severity among the rules with a direction, if any matches.
+
+    Its reason is empty if the rule's wording is not true of this change.
+    """
     rules = get_rules_for_path(resource_type, leaf.path)
     severities = []
     for rule in rules:
         if rule.when.is_directed and rule.when(leaf.before, leaf.after):
-            severities.append(rule.severity)
+            severities.append(_drop_untrue_reason(rule, leaf))
     if _CAPACITY.search(str(leaf.path[-1:])) and rate_size(leaf, resource_type) is ZERO:
         severities.append(ZERO)
     if shortens_retention(leaf):
         severities.append(SHORTER_RETENTION)
     return min(severities, key=lambda severity: severity.level.rank, default=None)
+
+
+def _drop_untrue_reason(rule: BuiltinRule, leaf: LeafChange) -> Severity:
+    if rule.untrue_for and all(rule.untrue_for(part, {}) for part in split_document(leaf) or [leaf]):
+        return replace(rule.severity, reason="")
+    return rule.severity

@@ -14,7 +14,7 @@ from driftwarden.resources.spec.networks import parse_cidr
 
 LABELS: Final = ("Tags", "Description")
 """At worst, a change of these is high: access control depends on a tag, or a text holds a credential."""
-_ENABLED_VALUES: Final = frozenset({"true", "enabled", "enable", "on", "active", "1", "yes"})
+_ENABLED_VALUES: Final = frozenset({"true", "enable", "on", "active", "1", "yes"})
 _MIN_PREFIX_LENGTHS: Final = {4: 8, 6: 32}
 """By IP version. Wider ranges count as public (Amazon S3 User Guide, "The meaning of public")."""
 _UNIQUE_LOCAL_PREFIXES: Final = ("fc", "fd")
@@ -23,8 +23,9 @@ _DURATION: Final = re.compile(r"PT(?:(\d+)H)?(?:(\d+)M)?")
 
 
 def is_enabled(value: Any) -> bool:
-    """Return whether a value means enabled, such as `true`, `Enabled` or `1`."""
-    return value is True or (isinstance(value, str | int) and str(value).lower() in _ENABLED_VALUES)
+    """Return whether a value means enabled, such as `true`, `1` or a keyword that starts with `ENABLED`."""
+    text = to_text(value).lower()
+    return text in _ENABLED_VALUES or text.startswith("enabled")
 
 
 def is_unset(value: Any) -> bool:

@@ -76,6 +76,7 @@ class PlanItem(ExtensibleModel):
     `details` are further notes about the written value.
     `effects` are the consequences of the write that need no warning.
     `warnings` are the reasons of its warning that have no severity. The plan's `risks` are the others.
+    `markReason` is the one of these that explains the item's mark. The warning starts with it.
     `safeguard` says why the item is applied only if its own path is selected.
     `concern` says why a gate request for a stack leaves it out, and `concernKind` on what evidence.
     `dependents` are applied with the item.
@@ -96,6 +97,7 @@ class PlanItem(ExtensibleModel):
     details: tuple[str, ...] = ()
     effects: tuple[str, ...] = ()
     warnings: tuple[str, ...] = ()
+    mark_reason: str = ""
     safeguard: str = ""
     concern: str = ""
     concern_kind: ConcernKind | None = None

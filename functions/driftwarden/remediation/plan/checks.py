@@ -28,6 +28,9 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import SnapshotComparer
 
 _LOSES_DATA: Final = Concern("the revert loses data", kind=ConcernKind.DATA_LOSS)
+_RESTORES_MASKED_VALUE: Final = Concern(
+    "the revert restores a masked value, which may be a credential that was rotated", Mark.REOPENS_ACCESS
+)
 _ACCESS_TAG_RULE: Final = "C-TAGABAC"
 """The severity rule for a tag on which access control or backups depend."""
 
@@ -79,7 +82,11 @@ class ResourceChecks:
 
     def find_concern(self, write: ItemWrite, safeguards: Sequence[Safeguard]) -> Concern | None:
         """Return the most important concern about a write, if it has any."""
-        concerns = [Concern(item.reason, Mark.REOPENS_ACCESS) for item in safeguards if item.reopens_access]
+        concerns = [
+            Concern(item.reason, Mark.REOPENS_ACCESS, warning=item.consequence, rules=item.restates)
+            for item in safeguards
+            if item.reopens_access
+        ]
         for change in write.changes:
             if change.path in write.replaced:
                 concerns.append(UNKNOWN_EFFECT)  # The rules would see only the setting that is turned off.
@@ -91,7 +98,7 @@ class ResourceChecks:
         """Yield the concerns about one of a write's changes."""
         result = self.result
         if restores_masked_value(result, difference):
-            yield Concern("the revert restores a credential", Mark.REOPENS_ACCESS)
+            yield _RESTORES_MASKED_VALUE
         is_lost = loses_masked_value(result, difference, difference.expected)
         if is_lost or list_data_losses(write.record, write.after, write.live):
             yield _LOSES_DATA

@@ -11,14 +11,18 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from driftwarden.compare.rules.elements import get_property
-from driftwarden.compare.severity.concerns import Concern, ConcernKind
+from driftwarden.compare.severity.concerns import SUSPECTED, Concern, ConcernKind
 from driftwarden.compare.severity.risks import classify_update
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.remediation.plan.checks import ResourceChecks
-from driftwarden.remediation.safeguards.declared_warnings import list_effects, list_warnings
+from driftwarden.remediation.safeguards.declared_warnings import (
+    list_effects,
+    list_replacement_warnings,
+    list_warnings,
+)
 from driftwarden.remediation.safeguards.masked_values import loses_masked_value
 from driftwarden.remediation.safeguards.model import Safeguard
 from driftwarden.remediation.write.item_write import ItemWrite
@@ -37,6 +41,11 @@ class Reason(NamedTuple):
     def from_warning(cls, warning: UpdateWarning) -> Reason:
         """Convert a warning of the resource's type, or of a request."""
         return cls(warning.text, warning.level, warning.restates)
+
+    @classmethod
+    def from_concern(cls, concern: Concern) -> Reason:
+        """Convert a concern."""
+        return cls(concern.warning or concern.reason, rules=concern.rules)
 
     def repeats(self, other: Reason) -> bool:
         """Return whether both describe the same consequence."""
@@ -59,12 +68,14 @@ class Consequences:
         concern: Why the gate needs the finding's id, if it does.
         reasons: The reasons of its warning.
         effects: The consequences that need no warning.
+        mark_reason: The text of the one among `reasons` that explains the concern's mark, if it has one.
     """
 
     safeguards: Sequence[Safeguard]
     concern: Concern | None
     reasons: Sequence[Reason]
     effects: Sequence[str]
+    mark_reason: str = ""
 
 
 def assess_write(
@@ -97,9 +108,9 @@ def assess_write(
     )
     if concern and concern.kind is ConcernKind.UNKNOWN and not (is_removal or effects):
         # The write only restores a declared value that is not known to matter, such as a variable.
-        effects.append(concern.reason)
+        effects.append(concern.warning)
     elif concern and not is_explained:
-        reasons.append(Reason(concern.reason))
+        reasons.append(Reason.from_concern(concern))
     # A mismatch is about the finding, so it is a plain sentence if the write has a reason of its own.
     if change.kind is Kind.TEMPLATE_MISMATCH and not is_removal:
         if is_explained:
@@ -107,9 +118,18 @@ def assess_write(
         else:
             reasons.append(Reason(_TEMPLATE_MISMATCH))
 
-    reasons += map(Reason.from_warning, warnings)
+    reasons += map(Reason.from_warning, (*list_replacement_warnings(write), *warnings))
     reasons += [Reason(item.consequence, item.level, item.restates) for item in safeguards]
-    return Consequences(safeguards, concern, _merge_reasons(reasons, ratings), effects)
+    reasons = _merge_reasons(reasons, ratings)
+    if not (concern and concern.mark):
+        return Consequences(safeguards, concern, reasons, effects)
+
+    # The other reasons can be about something else, such as a restart, and must not hide that of the mark.
+    general = Reason.from_concern(concern)
+    mark_reason = next(filter(general.repeats, reasons), general)
+    if mark_reason not in reasons:
+        reasons.insert(0, mark_reason)
+    return Consequences(safeguards, concern, reasons, effects, mark_reason.text)
 
 
 def _iter_ratings(write: ItemWrite) -> Iterator[Reason]:
@@ -131,7 +151,7 @@ def _iter_ratings(write: ItemWrite) -> Iterator[Reason]:
 
     for text, group in group_by(severities, lambda severity: severity.reason).items():
         worst = min(group, key=lambda severity: severity.level.rank)
-        yield Reason(text, worst.level, (worst.rule,))
+        yield Reason(text or SUSPECTED.warning, worst.level, (worst.rule,))
 
 
 def _merge_reasons(reasons: Sequence[Reason], ratings: Sequence[Reason]) -> list[Reason]:

@@ -7,6 +7,7 @@ resources, and not only of the partners that did not join.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import filterfalse
 from typing import Final
 
 from driftwarden.compare.rules.elements import replace_element
@@ -36,6 +37,8 @@ from driftwarden.scan.stack import StackScanDetails
 
 _MAX_LISTED: Final = 10
 _MAX_NAME_LENGTH: Final = 255
+_STAYS: Final = "other drift stays, so check that it works with the reverted values"
+_CHANGES_TOO: Final = "a value must change too, but does not become the expected one"
 
 
 def add_scope_warnings(plan: PlanContent, request: CompletedRequest, scan: StackScanDetails) -> PlanContent:
@@ -76,7 +79,8 @@ def add_scope_warnings(plan: PlanContent, request: CompletedRequest, scan: Stack
             "the refused value may need another. Unless that is containment or a fix, revert it first",
             blocking.values(),
         ),
-        *_warn("other drift stays, so check that it works with the reverted values", others),
+        *_warn(_CHANGES_TOO, filter(index.overwrites, others)),
+        *_warn(_STAYS, filterfalse(index.overwrites, others)),
     )
     return _set_warnings(plan, warnings)
 
@@ -117,7 +121,7 @@ def _warn_of_partners(
         findings = [partner.finding for partner in members]
         if exclusion == NOT_WRITABLE:
             drifted = [finding for finding in findings if not index.undoes(finding)]
-            warnings += _warn("a value must change too, but does not become the expected one", drifted)
+            warnings += _warn(_CHANGES_TOO, drifted)
         else:
             warnings += _warn(f"a value must change too, although {exclusion}", findings)
     return tuple(sorted(warnings))

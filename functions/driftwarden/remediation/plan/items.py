@@ -175,6 +175,8 @@ class ItemBuilder:
         reasons = list(consequences.reasons)
         if unrated := [reason.text for reason in reasons if not reason.level]:
             fields["warnings"] = tuple(map(self._redact_text, unrated))
+        if consequences.mark_reason:
+            fields["mark_reason"] = self._redact_text(consequences.mark_reason)
         if from_snapshot:
             fields["details"] = (SNAPSHOT_LABEL,)
             rating = self._rate_as_edit(from_snapshot)
@@ -212,7 +214,7 @@ class ItemBuilder:
 
     def _describe_snapshot_value(self, rating: Severity) -> str:
         effect = describe_reason(rating)
-        if effect and not rating.is_stricter:
+        if effect and not (rating.is_stricter or rating.is_guess):
             return self._redact_text(f"{SNAPSHOT_LABEL}; as an edit: {effect}")
         return SNAPSHOT_LABEL
 

@@ -259,4 +259,4 @@ def _check_write(partner: Partner, trial: PlanIndex) -> str:
     is_only_unknown = item.concern_kind is ConcernKind.UNKNOWN and not item.safeguard
     if not guard or (partner.is_coupled and is_only_unknown):
         return ""
-    return f"it needs a request of its own ({guard})"
+    return f"its revert needs a review ({guard})"

@@ -1,8 +1,8 @@
 """Word the warnings of a revert plan, with at most one line for each write.
 
 A warning means stop and think. An ordinary effect is shown under its write instead. `consequences.py` finds
-the reasons. A line has those with a severity (`PlanContent.risks`), and then the others
-(`PlanItem.warnings`): `[HIGH] if Policies.deny is removed: ...`.
+the reasons. A line has the reason for the write's mark, then those with a severity (`PlanContent.risks`), and
+then the others (`PlanItem.warnings`): `[HIGH] if Policies.deny is removed: ...`.
 """
 
 from __future__ import annotations
@@ -61,8 +61,9 @@ class WarningIndex:
 
     def _get_warning(self, logical_id: str, item: PlanItem) -> WriteWarning:
         risks = self._risks.get((logical_id, item.path), [])
+        reasons = (item.mark_reason, *(risk.reason for risk in risks), *item.warnings)
         return WriteWarning(
-            reasons=(*(risk.reason for risk in risks), *item.warnings),
+            reasons=tuple(dict.fromkeys(filter(None, reasons))),
             severity=next((risk.severity for risk in risks), None),
             is_removal=isinstance(item, PlannedRemoval) and item.to is None,
         )

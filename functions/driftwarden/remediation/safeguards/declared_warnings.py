@@ -10,12 +10,19 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import pair_by_name
 from driftwarden.core.model import ABSENT, Properties, ResourceState, SeverityLevel
 from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.item_write import ItemWrite
 from driftwarden.resources.registry import get_declared_properties
 from driftwarden.resources.schema import SchemaPath, get_schema
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.warnings import RevertWarning, UpdateWarning
+from driftwarden.resources.spec.warnings import (
+    DeclaredWarning,
+    RevertWarning,
+    UpdateWarning,
+    list_cases,
+    select_case,
+)
 from driftwarden.resources.writability import differs_at
 
 _ANY_ELEMENT: Final = ".*."
@@ -30,17 +37,13 @@ class _PropertyChange:
     target: Any
     current: Any
 
-    def select(self, declared: str | RevertWarning) -> RevertWarning | None:
+    def select(self, declared: DeclaredWarning) -> RevertWarning | None:
         """Return a declared warning or effect if it applies to this change."""
-        if isinstance(declared, str):
-            declared = RevertWarning(declared)
-        if declared.text and declared.is_triggered_by(self.target, self.current):
-            return declared
-        return None
+        return select_case(declared, self.target, self.current)
 
 
 def list_warnings(record: ResourceState, desired: DesiredProperties, live: Properties) -> list[UpdateWarning]:
-    """Return a warning for each side effect or possible replacement of an update.
+    """Return a warning for each side effect of an update.
 
     Args:
         record: The resource's state.
@@ -53,10 +56,25 @@ def list_warnings(record: ResourceState, desired: DesiredProperties, live: Prope
             path = tuple(change.path.partition(_ANY_ELEMENT)[0].split("."))
             level = SeverityLevel.HIGH if warning.safeguard else None
             warnings.append(UpdateWarning(warning.text, path, level, warning.restates))
+    return warnings
 
-    for pattern in _get_conditional_create_only(record):
-        if pattern[0] in desired.drifted and differs_at(desired.values, live, pattern):
-            text = f"AWS may not be able to change {format_path(pattern)} without a replacement"
+
+def list_replacement_warnings(write: ItemWrite) -> list[UpdateWarning]:
+    """Return a warning for each changed property that the registry schema cannot always update in place."""
+    declared = get_declared_properties(write.record.resource_type)
+    names = write.after.drifted - {
+        dependent.path[0] for dependent in write.dependents if len(dependent.path) == 1
+    }
+    warnings = []
+    for pattern in _get_conditional_create_only(write.record):
+        prop = declared.get(pattern[0])
+        if prop and (prop.writes or prop.warn):
+            continue  # The type knows how the property is updated in place.
+        if pattern[0] in names and differs_at(write.after.values, write.live, pattern):
+            text = (
+                f"AWS may reject the write, because some changes of {format_path(pattern)} need a "
+                "replacement, which a revert never makes"
+            )
             warnings.append(UpdateWarning(text, pattern))
     return warnings
 
@@ -71,11 +89,9 @@ def list_data_losses(record: ResourceState, desired: DesiredProperties, live: Pr
     """Return a description of each data loss that this update would cause."""
     losses = []
     for change in _iter_changes(record, desired, live):
-        warning = change.prop.warn
-        if not isinstance(warning, RevertWarning):
-            continue
-        if warning.loses_data and warning.when(change.target, change.current):
-            losses.append(warning.text)
+        for warning in list_cases(change.prop.warn):
+            if warning.loses_data and warning.when(change.target, change.current):
+                losses.append(warning.text)
     return tuple(losses)
 
 

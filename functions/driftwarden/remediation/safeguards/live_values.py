@@ -32,7 +32,7 @@ from driftwarden.remediation.safeguards.patterns import (
 from driftwarden.resources.registry import get_declared_properties, locate_in_parent
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
-from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning
+from driftwarden.resources.spec.warnings import list_cases, select_case
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -53,7 +53,7 @@ _REPLACES: Final = Safeguard(
 _HAS_TOOL_MARKER: Final = Safeguard(
     "the live value is marked as another tool's",
     SeverityLevel.MEDIUM,
-    "the tool that added it may fail or add it again",
+    "if another tool added the value, that tool may fail or add it again",
 )
 
 
@@ -93,11 +93,12 @@ class LiveValueChecker:
         live = self._result.live or {}
         name = str(difference.path[0])
         prop = get_declared_properties(resource_type).get(name)
-        if prop and isinstance(prop.warn, RevertWarning) and prop.warn.safeguard:
-            after = replace_element(resource_type, live, difference.path, difference.expected)
-            if prop.warn.is_triggered_by(after.get(name, ABSENT), live.get(name, ABSENT)):
-                reopens_access = prop.warn.safeguard != CARRIES_TRAFFIC
-                yield Safeguard(prop.warn.safeguard, SeverityLevel.HIGH, prop.warn.text, reopens_access)
+        if prop is None or not any(item.safeguard for item in list_cases(prop.warn)):
+            return
+        after = replace_element(resource_type, live, difference.path, difference.expected)
+        warning = select_case(prop.warn, after.get(name, ABSENT), live.get(name, ABSENT))
+        if warning and warning.safeguard:
+            yield Safeguard(warning.safeguard, SeverityLevel.HIGH, warning.text, warning.reopens_access)
 
     def _check_added_child(self, difference: Difference) -> Iterator[Safeguard]:
         """Yield the safeguards against deleting an added child, such as a subscription."""

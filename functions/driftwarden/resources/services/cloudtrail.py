@@ -19,7 +19,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, by_direction
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
@@ -189,7 +189,10 @@ TRAIL = ResourceType(
             empty="",
             write=_UPDATE,
             request_path="KmsKeyId",
-            effect="reading new log files requires a different key",
+            effect=by_direction(
+                changed="reading new log files requires access to the expected key",
+                removed="new log files can be read without access to a key",
+            ),
         ),
         "S3BucketName": Prop(write=_UPDATE),
         "S3KeyPrefix": Prop(empty="", write=_UPDATE),

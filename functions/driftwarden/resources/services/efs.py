@@ -26,7 +26,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty, by_direction
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
 _FILE_SYSTEM_NOT_FOUND = ("FileSystemNotFound",)
@@ -200,7 +200,10 @@ FILE_SYSTEM = ParentType(
             write=(_LIFECYCLE_FIRST, _LIFECYCLE_CONFIGURATION),
             serialize=_split_transitions,
             unset=[],
-            effect="files move to another storage class, which incurs charges",
+            effect=by_direction(
+                changed="files move between storage classes by other rules, which changes the costs",
+                removed="files no longer move between storage classes",
+            ),
             kind=ComparisonKind.SET,
             evidence=RECORDED,
         ),
@@ -212,7 +215,10 @@ FILE_SYSTEM = ParentType(
         "ThroughputMode": Prop(
             write=_THROUGHPUT,
             unset="bursting",
-            effect="the mode cannot change again for 24 hours",
+            effect=(
+                RevertWarning("the mode cannot change again for 24 hours", becomes("provisioned")),
+                RevertWarning("the file system's throughput limit and costs change"),
+            ),
             initial_value="bursting",
             evidence=TEMPLATE_REFERENCE,
         ),

@@ -15,9 +15,9 @@ from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, list_or_empty
+from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.warnings import RevertWarning, decreases
+from driftwarden.resources.spec.warnings import RevertWarning, by_direction, decreases
 from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
 
 _NOT_FOUND = ("ResourceNotFoundException",)
@@ -229,7 +229,12 @@ STREAM = ParentType(
         "StreamEncryption": Prop(
             read=_read_encryption,
             write=_ENCRYPTION,
-            warn="record encryption changes, and consumers need access to the key",
+            warn=by_direction(
+                changed="producers and consumers without access to the expected key fail",
+                removed="new records are not encrypted",
+                is_set=lambda encryption: mapping_or_empty(encryption).get("KeyId"),
+                restates=("E-REST-OFF",),
+            ),
         ),
         "StreamEncryption.KeyId": Prop(never_defaulted=True, evidence=RECORDED),
         "StreamModeDetails": Prop(

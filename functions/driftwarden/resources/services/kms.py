@@ -212,7 +212,7 @@ KEY = ParentType(
         "Enabled": Prop(
             default=True,
             write=(_ENABLE, _DISABLE),
-            warn=RevertWarning("the key can be used again", becomes(True)),
+            warn=RevertWarning("the key can be used again", becomes(True), restates=("E-KMS-OFF",)),
             evidence=SCHEMA_DESCRIPTION,
         ),
         "KeyPolicy": Prop(

@@ -28,7 +28,7 @@ from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.value_pairs import pair_fields
-from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, by_direction
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
 _STANDARD_ONLY = "ValidationException: This operation is only supported on the Standard log class"
@@ -295,7 +295,10 @@ LOG_GROUP = ParentType(
             dependent_actions=("kms:DescribeKey",),
             write=_ASSOCIATE_KMS_KEY,
             remove=Write("DisassociateKmsKey", {"logGroupName": "{id}"}),
-            effect="existing log events still need the current key",
+            effect=by_direction(
+                added="only new log events are encrypted with the key",
+                changed="existing log events still need the current key",
+            ),
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),

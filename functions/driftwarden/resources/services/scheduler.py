@@ -93,7 +93,9 @@ SCHEDULE = ResourceType(
             write=_SCHEDULE,
             unset=ABSENT,
             warn=RevertWarning(
-                "a schedule that was paused runs again", lambda desired, _: desired != "DISABLED"
+                "a schedule that was paused runs again",
+                lambda desired, _: desired != "DISABLED",
+                restates=("B-SCHED",),
             ),
             evidence="Terraform's aws_scheduler_schedule: state",
         ),

@@ -21,7 +21,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.warnings import RevertWarning, removes_keyed_elements
+from driftwarden.resources.spec.warnings import RevertWarning, by_direction, removes_keyed_elements
 from driftwarden.resources.spec.watched import WatchedField, watch_additions
 from driftwarden.resources.spec.writes import ListWrite, Recreation, TagWrite, Write
 
@@ -125,8 +125,14 @@ SECRET = ParentType(
             dependent_actions=(*KEY_USE, "kms:Encrypt"),
             fails_silently=True,
             write=_SECRET,
-            warn="readers need the new key; without kms:Decrypt on the current key and kms:Encrypt on a new "
-            "customer key, the stored versions keep the current key",
+            warn=by_direction(
+                changed="readers need the new key; without kms:Decrypt on the current key and kms:Encrypt on "
+                "a new customer key, the stored versions keep the current key",
+                removed="the secret gets the AWS managed key, which other accounts cannot use; without "
+                "kms:Decrypt on the current key, the stored versions keep that key",
+                is_set=lambda key: not str(key).endswith("alias/aws/secretsmanager"),
+                restates=("E-KEY-AWS",),
+            ),
             evidence="DescribeSecret omits the AWS managed key",
         ),
         "Name": Prop(),

@@ -17,9 +17,11 @@ from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.warnings import by_direction
 from driftwarden.resources.spec.writes import TagWrite, Write
 
 _ALL_STREAMS: Final = ":*"
@@ -85,7 +87,11 @@ STATE_MACHINE = ResourceType(
             encrypts=("Definition", "DefinitionString"),
             write=_STATE_MACHINE,
             unset={"Type": "AWS_OWNED_KEY"},
-            warn="executions and their readers need access to the new key",
+            warn=by_direction(
+                changed="executions and their readers need access to the expected key",
+                removed="an AWS owned key replaces the customer managed one, so no key policy limits access",
+                is_set=lambda config: mapping_or_empty(config).get("KmsKeyId"),
+            ),
             initial_value={"Type": "AWS_OWNED_KEY"},
             evidence=RECORDED,
         ),

@@ -35,7 +35,7 @@ from driftwarden.resources.spec.evidence import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import ErrorField
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import DeclaredWarning, RevertWarning
 from driftwarden.resources.spec.writes import (
     AnyWrite,
     Write,
@@ -119,7 +119,8 @@ class Prop:
         encrypts: For a KMS key, the other properties whose writes need its `dependent_actions` too.
         fails_silently: Without the `dependent_actions`, AWS makes a part of the change and reports success.
         warn: Warning for a revert that widens access, weakens a protection, restarts what was stopped, loses
-            data, or interrupts or replaces something.
+            data, or interrupts or replaces something. A plain text must be true whether the revert adds,
+            changes or removes the value. Otherwise, use `by_direction`.
         effect: Any other consequence of a revert. The plan shows it as a plain sentence under the write.
         refuse: Why this property is not reverted; the resource's other properties still are. Create-only
             properties are refused automatically.
@@ -173,8 +174,8 @@ class Prop:
     dependent_actions: tuple[str, ...] = ()
     encrypts: tuple[str, ...] = ()
     fails_silently: bool = False
-    warn: str | RevertWarning = ""
-    effect: str | RevertWarning = ""
+    warn: DeclaredWarning = ""
+    effect: DeclaredWarning = ""
     refuse: str | RevertWarning = ""
 
     # Documentation

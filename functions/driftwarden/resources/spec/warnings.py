@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
@@ -107,6 +107,7 @@ class RevertWarning:
         loses_data: Whether the revert destroys data. If so, an undeclared period is shortened only if it is
             selected, and any other undeclared value is never removed.
         safeguard: Why a finding that triggers it is reverted only if its own path is selected, if so.
+        reopens_access: Whether the write that `safeguard` guards may allow access that is now blocked.
         restates: Ids of the severity rules that say the same. The plan shows this text with their severity.
     """
 
@@ -114,11 +115,61 @@ class RevertWarning:
     when: Callable[[Any, Any], bool] = always
     loses_data: bool = False
     safeguard: str = ""
+    reopens_access: bool = False
     restates: tuple[str, ...] = ()
 
     def is_triggered_by(self, desired: Any, live: Any) -> bool:
         """Return whether writing `desired` meets the condition and keeping `live` does not."""
         return self.when is always or (self.when(desired, live) and not self.when(live, live))
+
+
+DeclaredWarning: TypeAlias = str | RevertWarning | tuple[RevertWarning, ...]
+"""A text for every change, one case, or several cases of which the first that matches applies."""
+
+
+def list_cases(declared: DeclaredWarning) -> tuple[RevertWarning, ...]:
+    """Return the cases of a `Prop.warn` or `Prop.effect`."""
+    if not declared:
+        return ()
+    if isinstance(declared, str):
+        return (RevertWarning(declared),)
+    if isinstance(declared, RevertWarning):
+        return (declared,)
+    return declared
+
+
+def select_case(declared: DeclaredWarning, desired: Any, live: Any) -> RevertWarning | None:
+    """Return the case that applies if `desired` is written over `live`."""
+    return next((case for case in list_cases(declared) if case.is_triggered_by(desired, live)), None)
+
+
+def by_direction(
+    *,
+    changed: str,
+    added: str = "",
+    removed: str = "",
+    is_set: Callable[[Any], Any] = bool,
+    restates: tuple[str, ...] = (),
+) -> tuple[RevertWarning, ...]:
+    """Build a warning whose text depends on what the revert does with the value.
+
+    Args:
+        changed: The text if it replaces the value, and for a direction without a text of its own.
+        added: The text if only the written value is set.
+        removed: The text if only the live value is set.
+        is_set: Given a value that is not missing or empty, whether it configures anything.
+        restates: See `RevertWarning`.
+    """
+
+    def has_value(value: Any) -> bool:
+        return not becomes_empty(value, ABSENT) and bool(is_set(value))
+
+    cases: tuple[tuple[str, Callable[[Any, Any], bool]], ...] = (
+        (added, lambda desired, live: has_value(desired) and not has_value(live)),
+        (removed, lambda desired, live: has_value(live) and not has_value(desired)),
+        (changed, always),
+    )
+    return tuple(RevertWarning(text, when, restates=restates) for text, when in cases if text)
 
 
 class UpdateWarning(NamedTuple):

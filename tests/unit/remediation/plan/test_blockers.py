@@ -133,17 +133,6 @@ def test_refusal_extends_to_a_property_that_cannot_be_sent_alone(
 
 
 @pytest.mark.parametrize(
-    ("reverted", "is_warned"),
-    [({"LaunchType": "EC2"}, True), ({"LaunchType": "FARGATE"}, False), ({"PropagateTags": "NONE"}, False)],
-)
-def test_change_that_may_need_a_replacement_is_a_warning(reverted: dict[str, Any], is_warned: bool) -> None:
-    live = {"LaunchType": "FARGATE"}
-    warnings = list_warnings(make_record("ECS::Service", {}), build_desired(live, reverted), live)
-    texts = [warning.text for warning in warnings]
-    assert ("AWS may not be able to change LaunchType without a replacement" in texts) is is_warned
-
-
-@pytest.mark.parametrize(
     ("kind", "name", "unreadable", "is_refused"),
     [
         ("SQS::Queue", "RedrivePolicy", ("RedrivePolicy", "New"), True),

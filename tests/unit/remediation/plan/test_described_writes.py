@@ -71,7 +71,7 @@ def is_left_out(details: StackScanDetails) -> bool:
                 None,
                 [{"CachingEnabled": False, "LoggingLevel": "INFO"}],
             ),
-            ["the revert has this result: activity is no longer logged"],
+            ["the edit may be deliberate, for example to stop an attack, so ask its author"],
         ),
     },
 )
@@ -167,7 +167,7 @@ def test_dependent_billing_mode_has_a_warning_and_an_effect_but_no_safeguard() -
     item = plan_stack(details).resources[0].changes[0]
     assert item.warnings == ("requests beyond the provisioned capacity are throttled",)
     assert (item.effects, item.safeguard, item.concern) == (
-        ("the billing mode can be switched only once a day",),
+        ("AWS limits how often a table can switch to on-demand billing",),
         "",
         "",
     )
@@ -195,7 +195,7 @@ def test_removed_switch_with_an_unknown_default_has_a_warning() -> None:
     (warning,) = list_warnings(
         scan_case(("MSK::Cluster", "BrokerNodeGroupInfo", declared, live), has_capture=True)
     )
-    assert warning.endswith("whose default is not known")
+    assert warning.endswith("so ask its author")
 
 
 def test_masked_value_is_lost_although_another_removed_variable_has_it() -> None:

@@ -169,7 +169,7 @@ def test_layer_and_wrapper_go_together_and_other_settings_stay(requested: str, a
 def test_replaced_value_with_an_unknown_effect_does_not_join() -> None:
     declared, live = ({"Environment": {"Variables": {name: "orders"}}} for name in ("OLD", "NEW"))
     (exclusion,) = list_exclusions(complete(scan_edit("Lambda::Function", declared, live), "NEW"))
-    assert "is not known" in exclusion
+    assert "may be deliberate" in exclusion
 
 
 def test_queue_that_loses_its_key_is_encrypted_again() -> None:
@@ -235,6 +235,17 @@ def test_excluded_partner_that_must_change_is_not_said_to_stay() -> None:
     history = make_history(make_finding(masked_id=find(details, "Datapoints").id))
     (warning,) = list_warnings(details, "EvaluationPeriods", lambda: history)
     assert warning.startswith(f"a value must change too, although {FOUND_EARLIER}: DatapointsToAlarm")
+
+
+def test_overwritten_value_that_is_no_partner_is_not_said_to_stay() -> None:
+    declared = {"EvaluationPeriods": 2, "DatapointsToAlarm": 1}
+    details = scan_edit("CloudWatch::Alarm", declared, dict.fromkeys(declared, 5))
+    request = CompletedRequest([find(details, "EvaluationPeriods")])
+    plan = plan_stack(limit_scan(details, build_scope(request)))
+    (warning,) = add_scope_warnings(plan, request, details).scope_warnings
+    assert warning.text.startswith(
+        "a value must change too, but does not become the expected one: Datapoints"
+    )
 
 
 def test_dependent_value_is_not_listed_as_left_alone() -> None:

@@ -12,7 +12,7 @@ from driftwarden.core.model import ResourceState
 from driftwarden.remediation.plan.correction_planner import CorrectionPlanner
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import list_types
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import list_cases
 from tests.support.compare.siblings import SIBLING_CASES, SiblingCase
 from tests.support.reverts.planning import list_removals, plan_subject_removal
 
@@ -151,14 +151,15 @@ def test_retention_is_shortened_only_if_selected_and_a_store_of_data_is_never_re
 
 def test_every_declared_data_loss_has_a_case() -> None:
     declarations = {
-        prop.warn.text
+        case.text
         for spec in list_types()
         for prop in spec.properties.values()
-        if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data
+        for case in list_cases(prop.warn)
+        if case.loses_data
     }
     # A removal resets these periods to their maximum, and an option group is never undeclared.
     revert_only = {
-        "options missing from the option group are removed with their data",
+        "any options that the expected group lacks are removed with their data",
         "older restore points are lost",
         "log events older than the retention period are deleted",
     }

@@ -11,13 +11,14 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import get_declaration, list_types
-from driftwarden.resources.spec.warnings import RevertWarning, always
+from driftwarden.resources.spec.warnings import RevertWarning, always, list_cases, select_case
 
 CONDITIONAL: Final = {
-    f"{spec.name} {path}": prop.warn
+    f"{spec.name} {path} {position}": case
     for spec in list_types()
     for path, prop in spec.properties.items()
-    if isinstance(prop.warn, RevertWarning) and prop.warn.when is not always
+    for position, case in enumerate(list_cases(prop.warn))
+    if case.when is not always
 }
 VALUES: Final[tuple[Any, ...]] = (
     ABSENT,
@@ -58,9 +59,7 @@ def warns(prop: str, recorded: Any, live: Any) -> bool:
     name, _, path = prop.partition(" ")
     spec = get_declaration(name)
     assert spec is not None
-    warning = spec.properties[path].warn
-    assert isinstance(warning, RevertWarning)
-    return warning.is_triggered_by(recorded, live)
+    return select_case(spec.properties[path].warn, recorded, live) is not None
 
 
 def evaluate_pairs(warning: RevertWarning) -> dict[tuple[int, int], bool]:

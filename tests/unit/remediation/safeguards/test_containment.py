@@ -237,7 +237,7 @@ class TestRequestForStack:
         plan = plan_findings(scan_case(CONTAINMENT[name], has_capture=has_capture))
         if name in (WITHOUT_WARNING_IF_CAPTURED if has_capture else WITHOUT_WARNING):
             effects = " ".join(describe_effects(item) for _, item in plan.list_items())
-            assert "effect on access and data is not known" in effects
+            assert "The edit may be deliberate" in effects
         else:
             assert list_plan_warnings(plan)
 

@@ -16,7 +16,7 @@ from driftwarden.remediation.write import update as update_module
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import list_types
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import DeclaredWarning, RevertWarning, list_cases, select_case
 from tests.support.reverts.unsafe_updates import Stubs, UnsafeUpdate, nest
 from tests.support.scanners import make_record
 
@@ -37,6 +37,9 @@ SAMPLES: Final[tuple[Any, ...]] = (
     {"Webhook": True, "ScopeConfiguration": {"Name": "a"}},
     {"Rule": {"DefaultRetention": {"Mode": "COMPLIANCE"}}},
     *("none", "never", "Disabled", "Suspended"),
+    *("DUAL", 0, {"TTL": 1}, {"TTL": 2}),
+    *({"StreamViewType": "KEYS_ONLY"}, {"SSEEnabled": True}, {"KeyId": "k", "KmsKeyId": "k"}),
+    *({"Filters": ["a"]}, {"SubnetIds": ["a"]}),
     {"IdleTimeout": 60},
     {"Type": "MOCK"},
     {"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]},
@@ -50,9 +53,9 @@ SAMPLES: Final[tuple[Any, ...]] = (
 def iter_rules(name: str) -> Iterator[Any]:
     for spec in list_types():
         for path, prop in spec.properties.items():
-            if rule := getattr(prop, name):
-                warning = RevertWarning(rule) if isinstance(rule, str) else rule
-                yield pytest.param(spec.name, path, warning, id=f"{spec.name} {path}")
+            cases = list_cases(getattr(prop, name))
+            for position, case in enumerate(cases):
+                yield pytest.param(spec.name, path, case, cases, id=f"{spec.name} {path} {position}")
 
 
 def place(path: str, value: Any) -> Any:
@@ -61,10 +64,12 @@ def place(path: str, value: Any) -> Any:
     return nest(parent, [{"Id": "a", field: value}] if field else value)
 
 
-def build_trigger(path: str, rule: RevertWarning) -> tuple[DesiredProperties, dict[str, Any]]:
+def build_trigger(
+    path: str, rule: RevertWarning, cases: DeclaredWarning
+) -> tuple[DesiredProperties, dict[str, Any]]:
     for desired, live in product(SAMPLES, repeat=2):
         try:
-            triggered = desired != live and rule.is_triggered_by(desired, live)
+            triggered = desired != live and select_case(cases, desired, live) is rule
         except (AttributeError, LookupError, TypeError, ValueError):
             continue  # The sample does not have this property's shape.
         if triggered:
@@ -73,9 +78,11 @@ def build_trigger(path: str, rule: RevertWarning) -> tuple[DesiredProperties, di
     pytest.fail("add values that trigger this rule to SAMPLES")
 
 
-@pytest.mark.parametrize(("kind", "path", "rule"), list(iter_rules("warn")))
-def test_warning_is_shown_for_both_apis(kind: str, path: str, rule: RevertWarning) -> None:
-    trigger = build_trigger(path, rule)
+@pytest.mark.parametrize(("kind", "path", "rule", "cases"), list(iter_rules("warn")))
+def test_warning_is_shown_for_both_apis(
+    kind: str, path: str, rule: RevertWarning, cases: DeclaredWarning
+) -> None:
+    trigger = build_trigger(path, rule, cases)
     for record in (
         make_record(kind, physical_id="id", provisioned_by="sdk"),
         make_record(kind, physical_id="id", provisioned_by="cc-api"),
@@ -84,12 +91,12 @@ def test_warning_is_shown_for_both_apis(kind: str, path: str, rule: RevertWarnin
         assert (rule.text in list_data_losses(record, *trigger)) is rule.loses_data
 
 
-@pytest.mark.parametrize(("kind", "path", "rule"), list(iter_rules("refuse")))
-def test_refusal_blocks_both_apis(kind: str, path: str, rule: RevertWarning) -> None:
+@pytest.mark.parametrize(("kind", "path", "rule", "cases"), list(iter_rules("refuse")))
+def test_refusal_blocks_both_apis(kind: str, path: str, rule: RevertWarning, cases: DeclaredWarning) -> None:
     sdk, cloud_control = (
         find_blockers(
             make_record(kind, physical_id="id", provisioned_by=api),
-            *build_trigger(path, rule),
+            *build_trigger(path, rule, cases),
             ComparisonContext(region="eu-central-1", account_id=None, siblings={}),
         )
         for api in ("sdk", "cc-api")

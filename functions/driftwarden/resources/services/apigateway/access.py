@@ -22,7 +22,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import RevertWarning, by_direction
 from driftwarden.resources.spec.watched import WatchedField
 
 _ACCOUNT = build_patch_write("UpdateAccount", {})
@@ -64,7 +64,10 @@ AUTHORIZER = ResourceType(
             empty="",
             write=_AUTHORIZER,
             unset=ABSENT,
-            warn="a different function authorizes calls to the API",
+            warn=by_direction(
+                changed="a different function authorizes calls to the API",
+                removed="the function no longer authorizes calls to the API",
+            ),
         ),
         "IdentitySource": Prop(empty="", write=_AUTHORIZER, unset=ABSENT),
         "IdentityValidationExpression": Prop(empty="", write=_AUTHORIZER),

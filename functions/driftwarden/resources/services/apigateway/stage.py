@@ -33,7 +33,7 @@ from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, by_direction
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, TagWrite
 
@@ -95,11 +95,14 @@ STAGE = ParentType(
         "CacheClusterEnabled": Prop(
             write=_STAGE,
             unset=False,
-            warn="the cache is flushed and takes minutes to update",
+            warn=by_direction(
+                changed="an empty cache is created, which takes minutes and incurs charges",
+                removed="the cache is deleted, so all requests reach the backend",
+            ),
             initial_value=False,
             evidence=RECORDED,
         ),
-        "CacheClusterSize": Prop(write=_STAGE, warn="the cache is flushed and takes minutes to update"),
+        "CacheClusterSize": Prop(write=_STAGE, warn="any cached responses are lost"),
         "CanarySetting": Prop(
             _CANARY,
             response_path="canarySettings",
@@ -119,7 +122,7 @@ STAGE = ParentType(
             initial_value=UNKNOWN,
             write=_STAGE,
             unset=ABSENT,
-            warn="later deployments are rolled back",
+            warn="the stage serves another deployment, which undoes any later release or rollback",
             refuse=RevertWarning("a stage requires a deployment", becomes_empty),
             evidence="Stage reference",
         ),

@@ -21,7 +21,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, r
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty, by_direction
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write, as_is
 
 
@@ -142,7 +142,13 @@ AUTHORIZER = ResourceType(
         "AuthorizerResultTtlInSeconds": _build_authorizer_prop("REQUEST", "AuthorizerResultTtlInSeconds"),
         "AuthorizerType": Prop(write=_AUTHORIZER),
         "AuthorizerUri": _build_authorizer_prop(
-            "REQUEST", "AuthorizerUri", "", warn="a different function authorizes calls to the routes"
+            "REQUEST",
+            "AuthorizerUri",
+            "",
+            warn=by_direction(
+                changed="a different function authorizes calls to the routes",
+                removed="the function no longer authorizes calls to the routes",
+            ),
         ),
         "EnableSimpleResponses": _build_authorizer_prop("REQUEST", "EnableSimpleResponses", unset=False),
         "IdentitySource": Prop(empty=[], write=_AUTHORIZER, unset=ABSENT, evidence=CDKD_READER),

@@ -56,6 +56,7 @@ _AUTHENTICATION: Final = {
     "AWS_LAMBDA": "LambdaAuthorizerConfig",
     "OPENID_CONNECT": "OpenIDConnectConfig",
 }
+_AUTHORIZATION_WARNING: Final = "the API's authorization settings change, which can admit or refuse callers"
 
 
 def _clear_removed_fields(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
@@ -164,7 +165,10 @@ GRAPHQL_API = ParentType(
             capitalize_keys(), write=_API, never_defaulted=True, evidence=SCHEMA_DESCRIPTION
         ),
         "ApiType": Prop(),
-        "AuthenticationType": Prop(write=_API, warn="callers must use a different authentication type"),
+        "AuthenticationType": Prop(
+            write=_API,
+            warn="the default authentication type changes, so its current callers may be refused",
+        ),
         "EnhancedMetricsConfig": Prop(capitalize_keys(), write=_API),
         "EnvironmentVariables": Prop(
             response_path="variables",
@@ -174,16 +178,16 @@ GRAPHQL_API = ParentType(
             evidence=SCHEMA_DESCRIPTION,
         ),
         "IntrospectionConfig": Prop(write=_API, initial_value="ENABLED", evidence=TEMPLATE_REFERENCE),
-        "LambdaAuthorizerConfig": Prop(capitalize_keys(), write=_API),
+        "LambdaAuthorizerConfig": Prop(capitalize_keys(), write=_API, warn=_AUTHORIZATION_WARNING),
         "LogConfig": Prop(capitalize_keys(), empty={}, write=_API),
         "MergedApiExecutionRoleArn": Prop(write=_API),
         "Name": Prop(write=_API),
-        "OpenIDConnectConfig": Prop(capitalize_keys(), write=_API),
+        "OpenIDConnectConfig": Prop(capitalize_keys(), write=_API, warn=_AUTHORIZATION_WARNING),
         "OwnerContact": Prop(write=_API),
         "QueryDepthLimit": Prop(write=_API, initial_value=0, evidence=TEMPLATE_REFERENCE),
         "ResolverCountLimit": Prop(write=_API, initial_value=0, evidence=TEMPLATE_REFERENCE),
         "Tags": Prop(tag_list, empty=[], write=_API_TAGS),
-        "UserPoolConfig": Prop(capitalize_keys(), write=_API),
+        "UserPoolConfig": Prop(capitalize_keys(), write=_API, warn=_AUTHORIZATION_WARNING),
         "Visibility": Prop(),
         "XrayEnabled": Prop(empty=False, write=_API),
     },
@@ -248,7 +252,7 @@ GRAPHQL_SCHEMA = ResourceType(
             read=_read_definition,
             kind=ComparisonKind.GRAPHQL,
             write=_SCHEMA,
-            warn="types and fields that the expected schema lacks are deleted, and their resolvers stop",
+            warn="any types and fields that the expected schema lacks are deleted, and their resolvers stop",
             evidence=CDKD_READER,
         ),
         "DefinitionS3Location": Prop(unreadable_reason="it is only used during a deploy"),

@@ -175,6 +175,9 @@ _GROUP_DEPENDENCIES: Final = (
         "LaunchConfigurationName", "LaunchTemplate", "MixedInstancesPolicy", evidence=_EVIDENCE
     ),
 )
+_LAUNCH_WARNING: Final = (
+    "new instances are launched with other settings, which may undo a later release or fix"
+)
 
 
 def _check_not_scaled(update: ResourceUpdate) -> None:
@@ -414,7 +417,7 @@ AUTO_SCALING_GROUP = ParentType(
         ),
         "DesiredCapacity": Prop(
             write=_GROUP,
-            warn=RevertWarning("instances are terminated", decreases),
+            warn=RevertWarning("instances are terminated", decreases, restates=("B-ZERO",)),
             autoscaled_by=find_capacity_ranges,
             evidence=SCHEMA_DESCRIPTION,
         ),
@@ -437,7 +440,7 @@ AUTO_SCALING_GROUP = ParentType(
             dependent_actions=INSTANCE_LAUNCH,
             write=_GROUP,
             unset={},
-            effect="new instances are launched from another version",
+            warn=_LAUNCH_WARNING,
         ),
         "LifecycleHookSpecificationList": Prop(
             _convert_hooks, response_path="hooks", empty=[], write=_HOOKS, owned_by=find_managed_hooks
@@ -476,7 +479,7 @@ AUTO_SCALING_GROUP = ParentType(
             dependent_actions=INSTANCE_LAUNCH,
             write=_GROUP,
             unset={},
-            effect="new instances are launched from another version",
+            warn=_LAUNCH_WARNING,
         ),
         "MixedInstancesPolicy.InstancesDistribution.OnDemandPercentageAboveBaseCapacity": Prop(
             default=100, evidence="InstancesDistribution reference"
@@ -507,7 +510,14 @@ AUTO_SCALING_GROUP = ParentType(
             warn=_DETACH_WARNING,
             owned_by=find_declared_traffic_sources,
         ),
-        "VPCZoneIdentifier": Prop(_split_subnets, empty=[], write=_GROUP, serialize=",".join, unset=ABSENT),
+        "VPCZoneIdentifier": Prop(
+            _split_subnets,
+            empty=[],
+            write=_GROUP,
+            serialize=",".join,
+            unset=ABSENT,
+            warn="the group may replace instances to spread them over the expected subnets",
+        ),
     },
     dependencies=_GROUP_DEPENDENCIES,
     writes=(_GROUP, _ATTACH, _METRICS, _HOOKS, _NOTIFICATIONS, _TAG),

@@ -243,7 +243,7 @@ DISTRIBUTION = ResourceType(
             never_defaulted=True,
             # `web_acl_id` of Terraform's aws_cloudfront_distribution. The second is for WAF Classic.
             dependent_actions=("wafv2:GetWebACL", "waf:GetWebACL"),
-            effect="a different web ACL filters requests",
+            effect="the expected web ACL filters requests",
             refuse=RevertWarning(
                 "the distribution would lose its web ACL, which Firewall Manager may manage", becomes_empty
             ),

@@ -14,7 +14,8 @@ from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.siblings import mapping_or_empty
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, by_direction
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write
 
 _READY_STATUSES: Final = (None, "ACTIVE")
@@ -101,6 +102,13 @@ def _finalize_ttl_request(update: ResourceUpdate, request: dict[str, Any]) -> di
     return {**request, "TimeToLiveSpecification": {"Enabled": enabled, "AttributeName": attribute}}
 
 
+STREAM_WARNING: Final = by_direction(
+    added="a stream with a new ARN starts, and consumers of the earlier one do not read it",
+    changed="the stream is closed; consumers must switch to the new stream ARN",
+    removed="the stream is closed, so its consumers get no further changes",
+    is_set=lambda stream: mapping_or_empty(stream).get("StreamViewType"),
+)
+BILLING_MODE_EFFECT: Final = "AWS limits how often a table can switch to on-demand billing"
 STREAM: Final = CustomWrite(_update_stream, ("UpdateTable",))
 TTL: Final = Write(
     "UpdateTimeToLive", _ID_PARAMS, body=RequestBody.CUSTOM, finalize_request=_finalize_ttl_request

@@ -108,7 +108,7 @@ GLOBAL_TABLE = ParentType(
         "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), evidence=TERRAFORM),
         "BillingMode": Prop(
             write=changes.SETTINGS,
-            effect="the billing mode can be switched only once a day",
+            effect=changes.BILLING_MODE_EFFECT,
             refuse=RevertWarning("every replica would need capacity settings", becomes("PROVISIONED")),
         ),
         "DeletionProtectionEnabled": changes.DELETION_PROTECTION,
@@ -147,7 +147,7 @@ GLOBAL_TABLE = ParentType(
         "Replicas.*.TableClass": _IF_DECLARED,
         "StreamSpecification": Prop(
             write=changes.STREAM,
-            warn="the stream is closed; consumers must switch to the new stream ARN",
+            warn=changes.STREAM_WARNING,
         ),
         "TableClass": Prop(write=changes.SETTINGS, unset="STANDARD"),
         "TableType": Prop(unreadable_reason="no API returns it", evidence=NOT_IN_RESPONSE),

@@ -39,7 +39,13 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import collect_identifiers, list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
-from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, removes_keyed_elements
+from driftwarden.resources.spec.warnings import (
+    RevertWarning,
+    becomes,
+    by_direction,
+    decreases,
+    removes_keyed_elements,
+)
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
 
@@ -246,7 +252,7 @@ TABLE = ParentType(
             warn=RevertWarning(
                 "requests beyond the provisioned capacity are throttled", becomes("PROVISIONED")
             ),
-            effect="the billing mode can be switched only once a day",
+            effect=changes.BILLING_MODE_EFFECT,
             evidence=SCHEMA_DESCRIPTION,
         ),
         "ContributorInsightsSpecification": Prop(
@@ -282,7 +288,11 @@ TABLE = ParentType(
             response_path="streams",
             dependent_actions=("kinesis:PutRecords",),
             write=_KINESIS_DESTINATION,
-            warn="item changes are not streamed while no destination is active",
+            warn=by_direction(
+                added="item changes are streamed to Kinesis again, except for those made in the meantime",
+                changed="item changes may not be streamed while the destination is changed",
+                removed="item changes are no longer streamed to Kinesis",
+            ),
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
@@ -340,14 +350,19 @@ TABLE = ParentType(
             write=changes.SETTINGS,
             serialize=changes.serialize_encryption,
             unset={},
-            warn="readers and writers need access to a different key",
+            warn=by_direction(
+                changed="the table gets another key, and readers and writers without access to it fail",
+                removed="the table gets an AWS owned key, so no key policy limits access",
+                is_set=lambda encryption: mapping_or_empty(encryption).get("SSEEnabled"),
+                restates=("E-REST-OFF",),
+            ),
         ),
         "SSESpecification.SSEEnabled": Prop(initial_value=False, evidence=RECORDED),
         "StreamSpecification": Prop(
             read=_read_stream,
             never_defaulted=True,
             write=changes.STREAM,
-            warn="the stream is closed; consumers must switch to the new stream ARN",
+            warn=changes.STREAM_WARNING,
             evidence=RECORDED,
         ),
         "StreamSpecification.ResourcePolicy": Prop(refuse="a stream's policy must be restored by hand"),

@@ -16,6 +16,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.warnings import by_direction
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import Write
 
@@ -88,7 +89,11 @@ ADDRESS = ResourceType(
             write=_ASSOCIATE,
             remove=_DISASSOCIATE,
             owned_by=_find_associated_instances,
-            warn="traffic to the address is redirected or dropped",
+            warn=by_direction(
+                added="traffic to the address goes to the instance",
+                changed="traffic to the address goes to another instance",
+                removed="traffic to the address is dropped",
+            ),
         ),
         "NetworkBorderGroup": Prop(),
         "PublicIpv4Pool": Prop(),

@@ -103,7 +103,7 @@ def _find_declared_addresses(record: ResourceState, stack: SiblingLookup) -> Ite
 
 
 # Only Cloud Control updates these properties (AWS::EC2::Instance reference: "some interruptions").
-_RESTART_WARNING = "the instance is stopped and restarted, and its instance store data is lost"
+_RESTART_WARNING = "a running instance is stopped and restarted, and any instance store data is lost"
 
 _POD_ADDRESSES: Final = Prop(
     rewritten_reason="Kubernetes assigns and releases the addresses of its pods",

@@ -22,6 +22,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.resources.spec.watched import WatchedField, watch_elements
 from driftwarden.resources.spec.writes import Recreation, RequestBody, Write
 
@@ -188,7 +189,7 @@ _REPLACE = Write(
     check=_check_not_propagated,
     finalize_request=_finalize_replace_request,
 )
-_REROUTE_WARNING: Final = "traffic to this destination is rerouted"
+_REROUTE_WARNING: Final = RevertWarning("traffic to this destination is rerouted", restates=("P-ROUTE-DIV",))
 _TARGET = Prop(write=_REPLACE, warn=_REROUTE_WARNING)
 
 

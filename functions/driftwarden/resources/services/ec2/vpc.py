@@ -183,6 +183,7 @@ VPC = ParentType(
         "InstanceTenancy": Prop(
             write=_VPC_TENANCY,
             unset="default",
+            warn="new instances can run on shared hardware, and the VPC cannot be made dedicated again",
             refuse=RevertWarning(
                 "a VPC can only be made dedicated when it is created", becomes("dedicated", "host")
             ),

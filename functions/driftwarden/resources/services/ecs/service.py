@@ -315,7 +315,7 @@ SERVICE = ResourceType(
         ),
         "DesiredCount": Prop(
             write=_SERVICE,
-            warn=RevertWarning("tasks are stopped", decreases),
+            warn=RevertWarning("tasks are stopped", decreases, restates=("B-ZERO",)),
             autoscaled_by=scaled_by("ecs:service:DesiredCount", _is_service_target),
             controlled_by=accept_if(_is_daemon_count),
             survives_deploy=_is_daemon_count,
@@ -376,7 +376,7 @@ SERVICE = ResourceType(
         "TaskDefinition": Prop(
             dependent_actions=("iam:PassRole",),
             write=_SERVICE,
-            warn="later deployments by other pipelines are rolled back",
+            warn="any running tasks are replaced, which undoes a later release or rollback",
             controlled_by=accept_if(_is_released_revision),
             evidence="UpdateService reference",
         ),

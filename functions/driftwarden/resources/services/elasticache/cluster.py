@@ -164,12 +164,12 @@ CACHE_CLUSTER = ResourceType(
         "Engine": Prop(),
         "EngineVersion": Prop(
             write=_MODIFY,
-            warn="cached data is lost while the engine is replaced",
+            warn="cached data can be lost while the engine is replaced",
             refuse=RevertWarning("the engine cannot be downgraded to an older version", downgrades),
             controlled_by=accept_if(is_automatic_upgrade),
             evidence=SCHEMA_DESCRIPTION,
         ),
-        "IpDiscovery": Prop(write=_MODIFY),
+        "IpDiscovery": Prop(write=_MODIFY, warn="clients discover the nodes by another IP version"),
         "LogDeliveryConfigurations": Prop(
             drop_empty_result(map_items(_LOG_DELIVERY)),
             kind=KeyedList(("LogType",)),

@@ -89,7 +89,7 @@ LISTENER = ParentType(
         "DefaultActions": Prop(
             empty=[],
             write=MODIFY_LISTENER,
-            warn="traffic is rerouted, which may undo an intentional traffic shift",
+            warn="requests are handled differently, which may undo an intentional traffic shift or block",
             refuse=RevertWarning("a listener requires DefaultActions", becomes_empty),
         ),
         "DefaultActions.*": Prop(

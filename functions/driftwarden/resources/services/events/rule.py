@@ -209,7 +209,9 @@ RULE = ResourceType(
             write=(_RULE, *_TOGGLES),
             unset=ABSENT,
             warn=RevertWarning(
-                "a rule that was paused fires again", lambda desired, _: desired != "DISABLED"
+                "a rule that was paused fires again",
+                lambda desired, _: desired != "DISABLED",
+                restates=("B-SCHED",),
             ),
             evidence="PutRule reference",
         ),

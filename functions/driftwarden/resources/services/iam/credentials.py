@@ -14,7 +14,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, by_direction
 from driftwarden.resources.spec.writes import CustomWrite, Write
 
 
@@ -59,7 +59,12 @@ INSTANCE_PROFILE = ResourceType(
             empty=[],
             dependent_actions=("iam:PassRole",),
             write=_ROLE,
-            warn="instances briefly have no credentials",
+            warn=by_direction(
+                added="instances with this profile get the role's permissions",
+                changed="instances briefly have no credentials, and then get the expected role's permissions",
+                removed="instances with this profile lose the role's credentials",
+                restates=("A-INSTP",),
+            ),
         ),
         "Roles.*": PRINCIPAL_NAME,
     },

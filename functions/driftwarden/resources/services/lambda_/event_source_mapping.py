@@ -23,11 +23,12 @@ from driftwarden.resources.spec.iam_actions import (
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call, ErrorField
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, by_direction
 from driftwarden.resources.spec.writes import TagWrite, Write, as_is
 
 _SERVICE_IN_ARN: Final = 2
@@ -183,7 +184,9 @@ EVENT_SOURCE_MAPPING = ResourceType(
             response_path="State",
             write=_EVENT_SOURCE_MAPPING,
             serialize=as_is,
-            warn=RevertWarning("the backlog at the event source is processed", becomes(True)),
+            warn=RevertWarning(
+                "the backlog at the event source is processed", becomes(True), restates=("B-SCHED",)
+            ),
             initial_value=True,
             evidence=RECORDED,
         ),
@@ -192,7 +195,11 @@ EVENT_SOURCE_MAPPING = ResourceType(
             error_field=ErrorField("FilterCriteriaError", action="kms:Decrypt"),
             write=_EVENT_SOURCE_MAPPING,
             unset={},
-            warn="the event filter changes, and non-matching events are discarded permanently",
+            warn=by_direction(
+                changed="events that do not match the expected filter are discarded permanently",
+                removed="the function also gets the events that the filter now keeps from it",
+                is_set=lambda criteria: mapping_or_empty(criteria).get("Filters"),
+            ),
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
@@ -201,7 +208,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
             read=_read_function_name,
             write=_EVENT_SOURCE_MAPPING,
             serialize=as_is,
-            warn="events go to a different function",
+            warn="events go to a different function or version",
         ),
         "FunctionResponseTypes": Prop(
             read=_build_list_reader("FunctionResponseTypes", _SOURCES_WITH_RESPONSE_TYPES),

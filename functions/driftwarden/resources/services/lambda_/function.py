@@ -45,10 +45,11 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call, ErrorField
 from driftwarden.resources.spec.responses import EmptyResponseError, get_path
+from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, by_direction
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
@@ -112,8 +113,8 @@ def _is_update_complete(update: ResourceUpdate) -> bool:
     return bool(status == "Successful")
 
 
-def _stops_or_starts(desired: Any, live: Any) -> bool:
-    return bool(desired == 0) != bool(live == 0)
+def _removes_layer(desired: Any, live: Any) -> bool:
+    return len(list_or_empty(desired)) < len(list_or_empty(live))
 
 
 def _get_initial_log_group(live: Properties) -> Any:
@@ -314,7 +315,14 @@ FUNCTION = ParentType(
             dependent_actions=("lambda:GetLayerVersion",),
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
-            warn="the deployed code may be incompatible with these layers",
+            warn=(
+                RevertWarning(
+                    "the function loses a layer that its code or its monitoring may need", _removes_layer
+                ),
+                RevertWarning(
+                    "the expected layers may not work with the deployed code, or may lack a later fix"
+                ),
+            ),
             evidence="Lambda Developer Guide: later layers overwrite the files of earlier ones",
         ),
         "LoggingConfig": Prop(
@@ -350,10 +358,13 @@ FUNCTION = ParentType(
             never_defaulted=True,
             write=_FUNCTION_CONCURRENCY,
             remove=Write("DeleteFunctionConcurrency", _FUNCTION),
-            warn=RevertWarning(
-                "reserved concurrency changes to or from 0, which stops or resumes all invocations",
-                _stops_or_starts,
-                restates=("B-ZERO",),
+            warn=(
+                RevertWarning(
+                    "all invocations are throttled", lambda desired, _: desired == 0, restates=("B-ZERO",)
+                ),
+                RevertWarning(
+                    "the function can be invoked again", lambda desired, live: live == 0 and desired != 0
+                ),
             ),
             evidence=RECORDED,
         ),
@@ -402,7 +413,13 @@ FUNCTION = ParentType(
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             unset={"SubnetIds": [], "SecurityGroupIds": []},
-            warn="networking is interrupted for up to a minute, and the subnets need free IP addresses",
+            warn=by_direction(
+                added="the function joins the VPC, and can then reach only what that network allows",
+                changed="the function's network changes, and with it what the function can reach",
+                removed="the function leaves the VPC, so it can reach the internet but no private resource",
+                is_set=lambda config: mapping_or_empty(config).get("SubnetIds"),
+                restates=("B-VPC",),
+            ),
         ),
         "VpcConfig.Ipv6AllowedForDualStack": Prop(initial_value=False, evidence=RECORDED),
         "VpcConfig.SubnetIds": Prop(never_defaulted=True, evidence=RECORDED),

@@ -28,7 +28,7 @@ _INSTANCE: Final[Mapping[str, Prop]] = {
     "AutoMinorVersionUpgrade": Prop(
         write=MODIFY_INSTANCE,
         refuse=modify.UNSET_REFUSAL,
-        warn=modify.AUTO_UPGRADE_WARNING,
+        warn=modify.INSTANCE_UPGRADE_WARNING,
         initial_value=True,
         evidence="Neptune's CreateDBInstance reference",
     ),
@@ -40,7 +40,9 @@ _INSTANCE: Final[Mapping[str, Prop]] = {
         write=MODIFY_INSTANCE_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.INSTANCE_CLASS_WARNING
     ),
     "DBInstanceIdentifier": Prop(),
-    "PreferredMaintenanceWindow": Prop(write=MODIFY_INSTANCE, refuse=modify.UNSET_REFUSAL),
+    "PreferredMaintenanceWindow": Prop(
+        write=MODIFY_INSTANCE, refuse=modify.UNSET_REFUSAL, warn=modify.MAINTENANCE_WINDOW_WARNING
+    ),
 }
 """Shared instance properties. Most other settings belong to the cluster."""
 

@@ -153,7 +153,7 @@ _PROPERTIES: Final = {
     "AutoMinorVersionUpgrade": Prop(
         write=_MODIFY,
         refuse=modify.UNSET_REFUSAL,
-        warn=modify.AUTO_UPGRADE_WARNING,
+        warn=modify.INSTANCE_UPGRADE_WARNING,
         initial_value=_get_initial_auto_upgrade,
         inherited_from=_SOURCES,
         evidence="CreateDBInstance reference",
@@ -172,7 +172,12 @@ _PROPERTIES: Final = {
         write=_MODIFY_IMMEDIATELY,
         default=1,
         inherited_from=_CLUSTER_OR_SOURCES,
-        warn=modify.BACKUP_RETENTION_WARNING,
+        warn=(
+            modify.BACKUP_RETENTION_WARNING,
+            RevertWarning(
+                "enabling backups can briefly suspend I/O", lambda desired, live: live == 0 and desired != 0
+            ),
+        ),
         evidence="CreateDBInstance reference",
     ),
     "BackupTarget": _FROM_CLUSTER,
@@ -205,6 +210,7 @@ _PROPERTIES: Final = {
         response_path="DBParameterGroups.0.DBParameterGroupName",
         write=_MODIFY,
         refuse=modify.UNSET_REFUSAL,
+        warn=modify.PARAMETER_GROUP_WARNING,
         initial_value=build_default_group("DBParameterGroupName"),
         never_defaulted=True,
         inherited_from=_SOURCES,
@@ -272,8 +278,11 @@ _PROPERTIES: Final = {
     "MultiAZ": Prop(
         write=_MODIFY_IMMEDIATELY,
         unset=False,
-        warn=RevertWarning(
-            "no standby takes over when its zone fails", becomes(False, ABSENT), restates=("B-AZ",)
+        warn=(
+            RevertWarning(
+                "no standby takes over when its zone fails", becomes(False, ABSENT), restates=("B-AZ",)
+            ),
+            RevertWarning("a standby is created, which can slow writes and incurs charges", becomes(True)),
         ),
         initial_value=False,
         inherited_from=_CLUSTER_OR_SOURCES,
@@ -293,7 +302,7 @@ _PROPERTIES: Final = {
         write=_MODIFY_IMMEDIATELY,
         refuse=modify.UNSET_REFUSAL,
         warn=RevertWarning(
-            "options missing from the option group are removed with their data", loses_data=True
+            "any options that the expected group lacks are removed with their data", loses_data=True
         ),
         initial_value=build_default_group("OptionGroupName"),
         never_defaulted=True,
@@ -316,7 +325,9 @@ _PROPERTIES: Final = {
         warn=modify.PORT_WARNING,
     ),
     "PreferredBackupWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
-    "PreferredMaintenanceWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+    "PreferredMaintenanceWindow": Prop(
+        write=_MODIFY, refuse=modify.UNSET_REFUSAL, warn=modify.MAINTENANCE_WINDOW_WARNING
+    ),
     "ProcessorFeatures": Prop(non_empty()),
     "PromotionTier": Prop(
         write=_MODIFY, unset=1, initial_value=1, inherited_from=_SOURCES, evidence=TEMPLATE_REFERENCE

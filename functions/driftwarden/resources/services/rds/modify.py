@@ -104,6 +104,15 @@ ENGINE_WARNING: Final = "the database is not available while its engine is repla
 AUTO_UPGRADE_WARNING: Final = RevertWarning(
     "automatic engine patching is disabled", becomes(False), restates=("B-ENGINE",)
 )
+# Source of the next three: the ModifyDBInstance reference.
+INSTANCE_UPGRADE_WARNING: Final = (
+    AUTO_UPGRADE_WARNING,
+    RevertWarning("an automatic upgrade can cause an outage in a maintenance window", becomes(True)),
+)
+MAINTENANCE_WINDOW_WARNING: Final = (
+    "if the window includes the current time, pending maintenance can restart the database"
+)
+PARAMETER_GROUP_WARNING: Final = "the expected group's parameters apply, some only after the next restart"
 SHRINK_REFUSAL: Final = RevertWarning("storage cannot shrink", decreases)
 STORAGE_GROWTH_WARNING: Final = "the storage increase cannot be undone"
 PORT_REFUSAL: Final = RevertWarning("a database needs a port", becomes_empty)
@@ -115,6 +124,11 @@ BACKUP_RETENTION_WARNING: Final = RevertWarning(
     "older automated backups are deleted", decreases, loses_data=True, restates=("D-RETENTION",)
 )
 INSTANCE_CLASS_WARNING: Final = "the database is not available while its instance is replaced"
-NETWORK_TYPE_WARNING: Final = "clients that use the removed IP address type lose connectivity"
+NETWORK_TYPE_WARNING: Final = (
+    RevertWarning("the database also accepts connections over IPv6", becomes("DUAL")),
+    RevertWarning("clients that connect over IPv6 lose connectivity"),
+)
 CERTIFICATE_WARNING: Final = "the database may restart, and clients must trust the new CA"
-STORAGE_WARNING: Final = "storage costs change, and further storage changes are temporarily blocked"
+STORAGE_WARNING: Final = (
+    "storage performance and costs can change, and AWS may block further changes for a time"
+)

@@ -41,7 +41,12 @@ DB_PROXY = ResourceType(
     ),
     creation_marker="CreatedDate",
     properties={
-        "Auth": Prop(empty=[], write=_DB_PROXY, unset=ABSENT, warn="the authentication secrets change"),
+        "Auth": Prop(
+            empty=[],
+            write=_DB_PROXY,
+            unset=ABSENT,
+            warn="the proxy's authentication settings change, so clients may be refused",
+        ),
         "DBProxyName": Prop(),
         "DebugLogging": Prop(
             empty=False,

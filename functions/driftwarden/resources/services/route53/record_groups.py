@@ -20,6 +20,7 @@ from driftwarden.resources.services.route53.record_requests import (
 from driftwarden.resources.services.route53.records import (
     RECORD_SET,
     REROUTE_WARNING,
+    TTL_WARNING,
 )
 from driftwarden.resources.services.route53.zone import ZONE_NOT_FOUND
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -29,6 +30,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import NotAddressableError
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.warnings import RevertWarning, differs_outside
 from driftwarden.resources.spec.writes import CustomWrite
 
 _ZONE_FIELDS: Final = ("HostedZoneId", "HostedZoneName")
@@ -98,7 +100,7 @@ RECORD_SET_GROUP = ResourceType(
             kind=ComparisonKind.SET,
             element_key=_get_record_key,
             write=_UPSERT_RECORDS,
-            warn=REROUTE_WARNING,
+            warn=(RevertWarning(REROUTE_WARNING, differs_outside("TTL")), RevertWarning(TTL_WARNING)),
             evidence="ListResourceRecordSets reference: sorted by name",
         ),
         **{

@@ -26,9 +26,11 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.warnings import by_direction
 from driftwarden.resources.spec.writes import RequestBody, Write
 
-REROUTE_WARNING: Final = "DNS responses change, which may reroute clients"
+REROUTE_WARNING: Final = "DNS responses can change, which may reroute clients"
+TTL_WARNING: Final = "resolvers cache the answer for a different time, which may disturb a planned migration"
 
 
 def _build_key_from_state(context: ResourceRead) -> Any:
@@ -115,12 +117,15 @@ RECORD_SET = ResourceType(
     properties={
         "AliasTarget": Prop(write=_UPSERT, warn=REROUTE_WARNING),
         "CidrRoutingConfig": Prop(write=_UPSERT),
-        "Failover": Prop(write=_UPSERT, warn="manual traffic shifts are undone"),
+        "Failover": Prop(write=_UPSERT, warn="the failover order changes, which may undo a manual failover"),
         "GeoLocation": Prop(write=_UPSERT),
         "GeoProximityLocation": Prop(write=_UPSERT),
         "HealthCheckId": Prop(
             write=_UPSERT,
-            warn="manual traffic shifts are undone",
+            warn=by_direction(
+                changed="the expected health check decides whether the record is served",
+                removed="the record is served even if its target is unhealthy",
+            ),
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
@@ -128,8 +133,10 @@ RECORD_SET = ResourceType(
         "Name": Prop(kind=ComparisonKind.DNS_NAME, evidence=BUG_REPORT),
         "Region": Prop(write=_UPSERT),
         "ResourceRecords": Prop(write=_UPSERT, warn=REROUTE_WARNING),
-        "TTL": Prop(write=_UPSERT, warn=REROUTE_WARNING),
-        "Weight": Prop(write=_UPSERT, warn="manual traffic shifts are undone"),
+        "TTL": Prop(write=_UPSERT, warn=TTL_WARNING),
+        "Weight": Prop(
+            write=_UPSERT, warn="the record's weight changes, which may undo a manual traffic shift"
+        ),
     },
     dependencies=(
         excluded_by("AliasTarget", paths=("ResourceRecords", "TTL"), evidence="ResourceRecordSet reference"),

@@ -22,7 +22,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, by_direction, removes_elements
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
 
@@ -179,7 +179,11 @@ HOSTED_ZONE = ParentType(
             response_path="logging",
             empty={},
             write=_LOG_QUERIES,
-            warn="queries are not logged during the change",
+            warn=by_direction(
+                added="queries are logged again, which incurs charges",
+                changed="queries are not logged during the change",
+                removed="queries are no longer logged",
+            ),
         ),
         "VPCs": Prop(
             read=_read_vpcs,

@@ -18,6 +18,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.warnings import by_direction
 from driftwarden.resources.spec.writes import RequestBody, Write
 
 
@@ -92,7 +93,9 @@ SUBSCRIPTION = ResourceType(
             non_empty(json_document),
             write=_SUBSCRIPTION_ATTRIBUTES,
             unset="",
-            warn="archived messages are delivered again",
+            warn=by_direction(
+                changed="archived messages are delivered again", removed="any running replay may not finish"
+            ),
         ),
         "SubscriptionRoleArn": Prop(write=_SUBSCRIPTION_ATTRIBUTES, unset=""),
         "TopicArn": Prop(),

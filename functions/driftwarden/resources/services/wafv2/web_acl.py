@@ -312,6 +312,7 @@ IP_SET = ResourceType(
                 "rules that use the set no longer block or allow the added addresses",
                 removes_elements,
                 safeguard="the revert may remove a block on access",
+                reopens_access=True,
             )
         )
     },

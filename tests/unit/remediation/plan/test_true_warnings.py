@@ -1,0 +1,188 @@
+"""A guess names no consequence, and a declared warning is true in the direction of the write."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from driftwarden.compare.severity.concerns import ConcernKind
+from driftwarden.core.model import SeverityLevel
+from driftwarden.remediation.plan.risks import list_plan_warnings
+from tests.support.reverts.offline import Case, plan_findings, scan_case
+from tests.support.tables import table
+
+pytestmark = pytest.mark.usefixtures("requests", "skip_writers")
+
+ASK_AUTHOR = "the edit may be deliberate, for example to stop an attack, so ask its author"
+LAYER = "arn:aws:lambda:eu-west-1:111122223333:layer:a:"
+STREAM = {"StreamViewType": "NEW_IMAGE"}
+FILTER = {"Filters": [{"Pattern": '{"body":{"kind":["order"]}}'}]}
+VPC = {"SubnetIds": ["subnet-0a1b"], "SecurityGroupIds": ["sg-0a1b"]}
+QUERY_LOG = {"CloudWatchLogsLogGroupArn": "arn:aws:logs:us-east-1:111122223333:log-group:dns"}
+
+
+def get_warning(case: Case) -> str:
+    """Return the reasons of a plan's warnings, one line for each, without a further step."""
+    warnings = list_plan_warnings(plan_findings(scan_case(case, has_capture=True)))
+    return "\n".join(text.partition(": ")[2].partition("; another step")[0] for _, text in warnings)
+
+
+def build_strategy(weight: int) -> list[Any]:
+    return [{"CapacityProvider": "FARGATE_SPOT", "Weight": weight}]
+
+
+@table(
+    "case, mark",
+    {
+        "log level": (
+            (
+                "Lambda::Function",
+                "LoggingConfig",
+                {"LogFormat": "Text"},
+                {"LogFormat": "JSON", "SystemLogLevel": "INFO"},
+            ),
+            "",
+        ),
+        "keyword named as a limit": (
+            ("SQS::Queue", "FifoThroughputLimit", "perQueue", "perMessageGroupId"),
+            "",
+        ),
+        "switch": (("ApiGateway::Authorizer", "AuthorizerResultTtlInSeconds", 300, 0), ""),
+        "word of an incident": (("SQS::Queue", "Tags", None, [{"Key": "team", "Value": "incidents"}]), ""),
+        "count of zero": (("ECS::Service", "DesiredCount", 2, 0), "RESTARTS"),
+        "disabled by its name": (("ApiGateway::ApiKey", "Enabled", True, False), "REOPENS ACCESS"),
+        "rule whose text is untrue": (("SQS::Queue", "RedrivePolicy.maxReceiveCount", 10, 3), ""),
+    },
+)
+def test_guess_warns_without_a_consequence(case: Case, mark: str) -> None:
+    plan = plan_findings(scan_case(case))
+    assert {
+        text.partition(": ")[2].partition("; another step")[0] for _, text in list_plan_warnings(plan)
+    } == {ASK_AUTHOR}
+    assert {(item.concern_kind, item.mark) for _, item in plan.list_items() if item.concern} == {
+        (ConcernKind.GUESS, mark)
+    }
+
+
+def test_weight_restarts_but_grants_nothing() -> None:
+    case = ("ECS::Service", "CapacityProviderStrategy", build_strategy(3), build_strategy(0))
+    ((_, item),) = plan_findings(scan_case(case)).list_items()
+    assert item.mark == "RESTARTS"
+
+
+@table(
+    "case, restored, removed",
+    {
+        "stream": (
+            ("DynamoDB::Table", "StreamSpecification", STREAM, None),
+            "a stream with a new ARN starts",
+            "the stream is closed, so",
+        ),
+        "table key": (
+            (
+                "DynamoDB::Table",
+                "SSESpecification",
+                {"SSEEnabled": True},
+                {"SSEEnabled": False},
+            ),
+            "the table gets another key",
+            "the table gets an AWS owned key",
+        ),
+        "event filter": (
+            ("Lambda::EventSourceMapping", "FilterCriteria", FILTER, None),
+            "events that do not match",
+            "the function also gets the events",
+        ),
+        "VPC": (
+            ("Lambda::Function", "VpcConfig", VPC, {"SubnetIds": [], "SecurityGroupIds": []}),
+            "the function joins the VPC",
+            "the function leaves the VPC",
+        ),
+        "layer": (
+            ("Lambda::Function", "Layers", [LAYER + "1"], []),
+            "the expected layers",
+            "the function loses a layer",
+        ),
+        "cache": (
+            ("ApiGateway::Stage", "CacheClusterEnabled", True, False),
+            "an empty cache is created",
+            "the cache is deleted",
+        ),
+        "query log": (
+            ("Route53::HostedZone", "QueryLoggingConfig", QUERY_LOG, {}),
+            "queries are logged again",
+            "queries are no longer logged",
+        ),
+        "IPv6": (
+            ("RDS::DBInstance", "NetworkType", "DUAL", "IPV4"),
+            "the database also accepts",
+            "clients that connect over IPv6",
+        ),
+        "standby": (
+            ("RDS::DBInstance", "MultiAZ", True, False),
+            "a standby is created",
+            "no standby takes over",
+        ),
+    },
+)
+def test_warning_has_the_direction_of_the_write(case: Case, restored: str, removed: str) -> None:
+    kind, path, present, missing = case
+    restoring = get_warning(case)
+    removing = get_warning((kind, path, missing, present))
+    assert (restored in restoring, removed in restoring) == (True, False)
+    assert (restored in removing, removed in removing) == (False, True)
+
+
+def test_stream_with_another_view_is_replaced() -> None:
+    case = ("DynamoDB::Table", "StreamSpecification", STREAM, {"StreamViewType": "KEYS_ONLY"})
+    assert get_warning(case) == "the stream is closed; consumers must switch to the new stream ARN"
+
+
+def test_keyword_that_starts_with_enabled_is_on() -> None:
+    details = scan_case(("Events::Rule", "State", "ENABLED", "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS"))
+    (finding,) = details.report.findings
+    assert finding.severity.level is SeverityLevel.MEDIUM
+    assert list_plan_warnings(plan_findings(details)) == []
+
+
+@table(
+    "case, warning",
+    {
+        "isolated instance": (
+            ("EC2::Instance", "SecurityGroupIds", ["sg-0a1b"], ["sg-0c2d"]),
+            "other subnets or security groups control network access",
+        ),
+        "before a declared warning": (
+            ("Route53::RecordSet", "Weight", 10, 0),
+            f"{ASK_AUTHOR}; the record's weight changes, which may undo a manual traffic shift",
+        ),
+        "declared warning explains it": (("KMS::Key", "Enabled", True, False), "the key can be used again"),
+    },
+)
+def test_marked_write_gives_the_reason_for_its_mark(case: Case, warning: str) -> None:
+    assert get_warning(case) == warning
+
+
+def test_reason_for_a_mark_precedes_a_reason_with_a_severity() -> None:
+    declared, live = ({"API_TOKEN": value} for value in ("q8Zr41vLx0Tt7b", "Lx0Tt7bq8Zr41v"))
+    warning = get_warning(("Lambda::Function", "Environment.Variables", declared, live))
+    assert warning.startswith("the revert restores a masked value")
+    assert "; a masked value is lost" in warning
+
+
+@table(
+    "case, is_warned",
+    {
+        "only the schema knows": (
+            ("EMRServerless::Application", "ReleaseLabel", "emr-7.0.0", "emr-6.9.0"),
+            True,
+        ),
+        "another property": (("EMRServerless::Application", "Tags", [{"Key": "a", "Value": "b"}], []), False),
+        "the type writes it in place": (("RDS::DBInstance", "BackupRetentionPeriod", 14, 7), False),
+    },
+)
+def test_write_that_may_need_a_replacement_has_a_warning(case: Case, is_warned: bool) -> None:
+    plan = plan_findings(scan_case(case))
+    assert plan.list_items()
+    assert any("need a replacement" in text for _, text in list_plan_warnings(plan)) is is_warned
