@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final
@@ -47,20 +48,27 @@ class Wording:
     Attributes:
         title: What happened, such as `versioning is disabled`. Without it, the changed values are the title.
         consequence: Why it matters, such as `overwritten data is lost`.
+        notes: The remarks of one scan, such as the reason of a severity override.
         published: The `reason` of published documents, unless that is `{title}: {consequence}`. It can have
-            these two placeholders.
+            these two placeholders. Documents do not store it.
     """
 
     title: str = ""
     consequence: str = ""
-    published: str = ""
+    notes: str = ""
+    published: str = field(default="", compare=False)
 
     @property
     def reason(self) -> str:
-        """The text for programs."""
+        """The text for programs, without the notes."""
         if self.published:
             return self.published.replace("{title}", self.title).replace("{consequence}", self.consequence)
         return ": ".join(filter(None, (self.title, self.consequence)))
+
+    def map_texts(self, convert: Callable[[str], str]) -> Wording:
+        """Return the stored parts, each converted. The notes can have free text from a user."""
+        title, consequence, notes = map(convert, (self.title, self.consequence, self.notes))
+        return Wording(title=title, consequence=consequence, notes=notes)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -80,13 +88,22 @@ class Severity:
     """The reason without the notes of `add_note`, if there are any. Reports do not store it."""
     is_stricter: bool = False
     """The change makes the resource stricter than the template, so it may be containment or a fix."""
-    declared_wording: Wording | None = field(default=None, compare=False)
-    """Set where a rule is declared. Documents do not store it, so outputs call `find_wording`."""
+    wording: Wording | None = field(default=None, compare=False)
+    """The parts of `reason`, for people. Version 0.11.0 did not store them, so outputs call `get_wording`."""
+
+    def reword(self, wording: Wording) -> Severity:
+        """Return the severity with another wording, and with that wording's reason."""
+        return replace(self, reason=wording.reason, wording=wording)
 
     def add_note(self, note: str) -> Severity:
         """Return the severity with a remark of this scan at the end of its reason."""
+        wording = self.wording
+        if wording:
+            wording = replace(wording, notes="; ".join(filter(None, (wording.notes, note))))
         built_in_reason = self.built_in_reason or self.reason
-        return replace(self, reason=f"{self.reason}; {note}", built_in_reason=built_in_reason)
+        return replace(
+            self, reason=f"{self.reason}; {note}", built_in_reason=built_in_reason, wording=wording
+        )
 
     @property
     def is_leaked_key(self) -> bool:

@@ -150,7 +150,7 @@ def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item:
             )
 
     names = {"path", "from_", "to", "severity", "rule", "reason", "is_stricter", "rates_write"}
-    names |= {"summary", "summary_lead", "is_owner_unknown"}
+    names |= {"summary", "summary_lead", "wording", "is_owner_unknown"}
     fields = item.model_dump(include=names, by_alias=True, exclude_unset=True)
     return RefusedResource(
         logical_id=entry.logical_id,

@@ -16,7 +16,7 @@ from typing import Final
 
 from driftwarden.compare.severity.access_levels import AccessLevel, find_access_level
 from driftwarden.compare.severity.accounts import find_accounts
-from driftwarden.compare.severity.catalog import find_wording
+from driftwarden.compare.severity.catalog import get_wording
 from driftwarden.compare.severity.deny_limits import is_limit
 from driftwarden.compare.severity.escalation import ESCALATION_PATHS, find_new_escalations
 from driftwarden.compare.severity.exposure import PolicyEdit
@@ -44,6 +44,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
+from driftwarden.core.summary import NO_SUMMARY, Summary
 from driftwarden.reports.plain_text import POLICY_ARN, is_plain
 from driftwarden.secrets.output.changed_fields import list_changed_fields
 
@@ -67,39 +68,48 @@ _LEADING_RULES: Final = ("A-DENY", "A-DENYALL", "A-ESC", "A-LEAK", "A-TRUST-COND
 _LIMITED_CALLERS: Final = "callers who meet a condition"
 _OTHER_CONDITION: Final = " under another condition"
 _NARROWED: Final = "policy narrowed"
+_NOW: Final = "{now}"
+"""Stands for a word that is left out once the edit has ended. No quoted name has braces."""
 _MAX_RATED_GRANTS: Final = 200
 """To rate a grant reads the whole policy."""
 
 
-def build_policy_title(finding: Finding) -> str:
-    """Return the title of an edited policy or of an attached or detached one, or "" for the usual title."""
+def build_policy_summary(finding: Finding) -> Summary:
+    """Return the sentence about an edited, attached or detached policy. Empty if the usual one applies."""
     if finding.kind is Kind.TEMPLATE_MISMATCH:
-        return ""  # Nothing need have changed.
+        return NO_SUMMARY  # Nothing need have changed.
     if finding.path[0] in ("ManagedPolicies", "ManagedPolicyArns"):
         return _describe_attachment(finding)
     return _PolicyTitle(finding).build()
 
 
-def _describe_attachment(finding: Finding) -> str:
+def _describe_attachment(finding: Finding) -> Summary:
     is_attached = finding.live is not ABSENT
     arn = finding.live if is_attached else finding.expected
     policy = POLICY_ARN.fullmatch(str(arn))
     if not policy or not is_plain(arn, POLICY_ARN):
-        return ""
+        return NO_SUMMARY
     name = policy["name"]
     if policy["owner"] != "aws":  # Its author can give it the name of a harmless AWS policy.
         name = f"customer policy {name}"
     if not is_attached:
         return _add_rule_title(finding, f"{name} was detached")
     if finding.severity.rule == NARROWER.rule:
-        return f"{name} was attached in place of wider access"
+        return Summary(f"{name} was attached in place of wider access")
     return _add_rule_title(finding, f"{name} was attached")
 
 
-def _add_rule_title(finding: Finding, text: str) -> str:
+def _summarize(template: str) -> Summary:
+    """Return the sentence for a text that can have the placeholder `_NOW`."""
+    return Summary.from_tenses(template.replace(_NOW, "now "), template.replace(_NOW, ""))
+
+
+def _add_rule_title(finding: Finding, template: str) -> Summary:
+    """Return a sentence, as the detail of the rule's title if that says more."""
+    summary = _summarize(template)
     if _is_critical(finding) or finding.severity.rule in _LEADING_RULES:
-        return f"{find_wording(finding.severity).title}; {text}"
-    return text
+        return Summary(get_wording(finding.severity).title).add_detail(summary)
+    return summary
 
 
 def _is_critical(finding: Finding) -> bool:
@@ -121,9 +131,9 @@ class _PolicyTitle:
         self._added = _find_uncovered_callers(self._edit.live, self._edit.recorded)
         self._removed = _find_uncovered_callers(self._edit.recorded, self._edit.live)
 
-    def build(self) -> str:
+    def build(self) -> Summary:
         if not self._spellings:
-            return ""
+            return NO_SUMMARY
         grants = list(_split_grants(self._added))
         lost_denies = find_uncovered(
             map(self._edit.expand_actions, filterfalse(is_allow, self._removed)), self._edit.live
@@ -131,18 +141,20 @@ class _PolicyTitle:
         if self._rule == FIRST_POLICY.rule or (
             self._rule == NARROWER.rule and grants and self._edit.was_open
         ):
-            return self._describe_allow_list(grants)
+            return _summarize(self._describe_allow_list(grants))
         if self._rule == NARROWER.rule and not (grants or lost_denies):
-            return self._describe_narrowing()
+            return _summarize(self._describe_narrowing())
         if self._rule == REMOVED_DENY.rule and lost_denies and (action := self._name_action(lost_denies[0])):
-            return f"a Deny of {action} was removed or weakened{_count_grants(grants, named=0)}"
+            return Summary(f"a Deny of {action} was removed or weakened{_count_grants(grants, named=0)}")
         if self._rule == DEFAULT_SEVERITY.rule and self._is_equivalent():
-            return "the policy was rewritten and allows the same"
+            return Summary("the policy was rewritten and allows the same")
         title = self._describe_growth(grants)
         is_certain = not is_masked(list(filterfalse(is_allow, [*self._added, *self._removed])))
-        if title and lost_denies and is_certain and not _is_critical(self._finding):
-            return f"{title}; a Deny was removed or weakened"
-        return title
+        if not title:
+            return NO_SUMMARY
+        if lost_denies and is_certain and not _is_critical(self._finding):
+            title += "; a Deny was removed or weakened"
+        return _add_rule_title(self._finding, title)
 
     def _is_equivalent(self) -> bool:
         edit = self._edit
@@ -156,10 +168,10 @@ class _PolicyTitle:
             return text + _count_grants(grants)
         text = ""
         if grants:
-            text = self._describe_grant(grants[0])
+            text = self._describe_grant(grants[0], adverb="still ")
         if not text:
-            return find_wording(FIRST_POLICY).title
-        return f"access is now limited; {text.replace(' now ', ' still ', 1)}{_count_grants(grants)}"
+            return get_wording(FIRST_POLICY).title
+        return f"access is {_NOW}limited; {text}{_count_grants(grants)}"
 
     def _describe_growth(self, grants: Sequence[Statement]) -> str:
         exposed: list[Statement] = []
@@ -174,7 +186,7 @@ class _PolicyTitle:
         text = self._describe_grant(grant)
         if is_told_by_rule or not text:
             return ""
-        return _add_rule_title(self._finding, text + _count_grants(ranked))
+        return text + _count_grants(ranked)
 
     def _decides_rating(self, grant: Statement) -> bool:
         if self._rule == "ADD-CHILD":
@@ -213,19 +225,19 @@ class _PolicyTitle:
             return ""
         return accounts.pop()
 
-    def _describe_grant(self, grant: Statement) -> str:
+    def _describe_grant(self, grant: Statement, adverb: str = _NOW) -> str:
         action = self._name_action(grant)
         if not action:
             return ""
         caller = self._name_caller(grant)
         scope = self._describe_scope(grant)
         if caller == _LIMITED_CALLERS and scope == _OTHER_CONDITION:
-            return f"callers who meet another condition may now call {action}"
+            return f"callers who meet another condition may {adverb}call {action}"
         if not caller:
-            return f"the policy now allows {action}{scope}"
+            return f"the policy {adverb}allows {action}{scope}"
         if "Principal" in grant and action.lower().startswith("sts:assumerole"):
-            return f"{caller} may now assume this role{scope}"
-        return f"{caller} may now call {action}{scope}"
+            return f"{caller} may {adverb}assume this role{scope}"
+        return f"{caller} may {adverb}call {action}{scope}"
 
     def _name_caller(self, grant: Statement) -> str:
         if has_wildcard_principal(grant):
@@ -301,8 +313,8 @@ class _PolicyTitle:
         if not self._added or not (action := self._name_action(self._added[0])):
             return _NARROWED
         if get_condition_keys(self._added[0]) == {"aws:securetransport"}:
-            return f"{_NARROWED}: a TLS condition now limits {action}"
-        return f"{_NARROWED}: a Deny now limits {action}"
+            return f"{_NARROWED}: a TLS condition {_NOW}limits {action}"
+        return f"{_NARROWED}: a Deny {_NOW}limits {action}"
 
     def _name_action(self, statement: Statement) -> str:
         """Return the first action as it is written, or "" if it cannot be quoted."""

@@ -18,7 +18,7 @@ from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.canonical.policy import has_statements
-from driftwarden.compare.severity.catalog import find_wording
+from driftwarden.compare.severity.catalog import get_wording
 from driftwarden.core.changed_fields import ChangedField, FieldKind, parse_element_step
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import ExpectedFrom, Finding, Kind
@@ -33,7 +33,7 @@ from driftwarden.core.summary import Summary
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.reports.field_lines import align_types
 from driftwarden.reports.plain_text import POLICY_ARN, is_plain
-from driftwarden.reports.policy_titles import build_policy_title
+from driftwarden.reports.policy_titles import build_policy_summary
 from driftwarden.secrets.output.changed_fields import list_changed_fields
 from driftwarden.secrets.output.findings import strip_fingerprints
 
@@ -46,6 +46,8 @@ _MAX_PATH_LENGTH: Final = 48
 _TYPE_WORD: Final = re.compile(r"[A-Z]+\d*(?![a-z])|[A-Z][a-z\d]*")
 _BASELINES: Final = {ExpectedFrom.TEMPLATE: "in the template", ExpectedFrom.SNAPSHOT: "in the snapshot"}
 _DELETION_RULE: Final = "G3"
+_PLAIN_DELETION_RULES: Final = (_DELETION_RULE, "D-SECRET", "D-VAULT")
+"""Their titles say only that the resource was deleted."""
 _PROTOCOLS: Final = {"tcp": "", "6": "", "udp": "UDP ", "17": "UDP "}
 _PUBLIC_PORT_RULES: Final = ("P-SG-ADMIN", "P-SG-RISK", "P-SG-WEB", "P-SG-OTHER")
 _TRAFFIC_RULE_PATH: Final = re.compile(
@@ -56,12 +58,16 @@ _PORT_COUNT: Final = 65_536
 
 
 class _Change(NamedTuple):
-    """The field that a sentence is about. Its path continues with the `steps` of a `ChangedField`."""
+    """The field that a sentence is about. Its path continues with the `steps` of a `ChangedField`.
+
+    `others` is the number of further changed fields.
+    """
 
     path: PropertyPath
     expected: Any
     live: Any
     kind: FieldKind = FieldKind.CHANGED
+    others: int = 0
 
 
 def _summarize_without_values(finding: Finding) -> Summary:
@@ -96,24 +102,35 @@ def build_summary(finding: Finding) -> Summary:
         return summary
     change = _select_change(finding)
     severity = finding.severity
-    text = _describe_change(change, finding.kind)
-    if is_changed_again and change.live is not ABSENT:
-        text = _describe_later_change(change, finding.expected_from)
-    if others := _list_described_fields(finding)[1:]:
-        text += f", and {len(others):,} more"
+    summary = Summary.from_tenses(
+        _describe_fields(finding, change, is_past=False), _describe_fields(finding, change, is_past=True)
+    )
     rule_title = _get_rule_title(severity)
     is_nested = any(isinstance(side, Mapping | list) for side in (change.expected, change.live))
     if rule_title and (is_nested or _needs_rule_title(severity)):
-        return Summary(rule_title).add_detail(text)
-    return Summary(text)
+        return Summary(rule_title).add_detail(summary)
+    return summary
+
+
+def _describe_fields(finding: Finding, change: _Change, *, is_past: bool) -> str:
+    """Describe the leading change, and count the other fields."""
+    text = _describe_change(change, finding.kind, is_past=is_past)
+    if finding.status and finding.status.is_changed_again and change.live is not ABSENT:
+        text = _describe_later_change(change, finding.expected_from, is_past=is_past)
+    if change.others:
+        text += f", and {change.others:,} more"
+    return text
 
 
 def _describe_without_change(finding: Finding) -> Summary:
     """Return the sentence for a policy, an unmanaged resource, an added child or an open port, if any."""
     severity = finding.severity
     rule_title = _get_rule_title(severity)
-    if title := build_policy_title(finding):
-        return Summary(title).add_detail(f"{_format_path(remove_target(finding.path)[:1])} changed")
+    summary = build_policy_summary(finding)
+    if summary.detail:
+        return summary
+    if summary.text:
+        return summary.add_detail(f"{_format_path(remove_target(finding.path)[:1])} changed")
     if finding.path == (UNMANAGED_PATH,) or (severity.rule == "ADD-CHILD" and finding.expected is ABSENT):
         return Summary(rule_title)
     if severity.rule == "ADD-PUBLIC":
@@ -148,7 +165,7 @@ def _list_described_fields(finding: Finding) -> Sequence[ChangedField]:
 
 def _select_leading_field(finding: Finding) -> _Change:
     path = remove_target(finding.path)
-    field = _list_described_fields(finding)[0]
+    field, *others = _list_described_fields(finding)
     expected, live = align_types(strip_fingerprints(field.expected), strip_fingerprints(field.live))
     steps = list(field.steps)
     if steps and isinstance(steps[-1], int) and (expected is ABSENT or live is ABSENT):
@@ -157,8 +174,8 @@ def _select_leading_field(finding: Finding) -> _Change:
     path = (*path, *steps)
     if "Condition" in path and ("Statement" in path or has_statements(finding.live)):
         # A condition's value can be a shared secret, such as an external id or a referer.
-        return _Change(path[: path.index("Condition") + 1], {}, {})
-    return _Change(path, expected, live, field.kind)
+        return _Change(path[: path.index("Condition") + 1], {}, {}, others=len(others))
+    return _Change(path, expected, live, field.kind, len(others))
 
 
 def _needs_rule_title(severity: Severity) -> bool:
@@ -239,30 +256,30 @@ def _parse_traffic_rule(path: str) -> dict[str, str]:
     return rule
 
 
-def find_further_reason(sentence: str, severity: Severity) -> str:
-    """Return what a severity's reason adds to a finding's sentence, or "", so that a page says it once.
+def find_further_reason(severity: Severity, title: str = "", *, is_deleted: bool = False) -> str:
+    """Return what a severity's reason adds to a finding's title, or "", so that a page says it once.
 
-    For example, `versioning is disabled: overwritten data is lost` adds `overwritten data is lost` to a
-    sentence that starts with `versioning is disabled`. The notes of the scan are always kept.
+    For example, `versioning is disabled: overwritten data is lost` adds `overwritten data is lost` to the
+    title `versioning is disabled`. The notes of the scan are always kept.
+
+    Args:
+        severity: The finding's severity.
+        title: The `Summary.title` above the reason, if there is one.
+        is_deleted: That title is about a deleted resource.
     """
-    wording = find_wording(severity)
-    is_port = severity.rule in _PUBLIC_PORT_RULES and "open to the internet" in sentence
-    is_deletion = wording.title.endswith(" was deleted") and sentence.endswith(" was deleted")
-    if not (wording.title in sentence or is_port or is_deletion):
-        return severity.reason
-    notes = severity.reason.removeprefix(wording.reason)
-    if wording.consequence:
-        return wording.consequence + notes
-    if notes.startswith(" ("):
-        return notes.removeprefix(" (").replace(")", "", 1)
-    return notes.removeprefix("; ")
+    wording = get_wording(severity)
+    is_port = bool(title) and severity.rule in _PUBLIC_PORT_RULES
+    is_deletion = is_deleted and severity.rule in _PLAIN_DELETION_RULES
+    if wording.title in ("", title) or is_port or is_deletion:
+        return "; ".join(filter(None, (wording.consequence, wording.notes)))
+    return severity.reason
 
 
 def _get_rule_title(severity: Severity) -> str:
     """Return the title of a severity's rule, or "" if the change says more."""
     if severity.rule == _DELETION_RULE:
         return ""  # The finding has a path, so only a child was deleted.
-    return escape_controls(find_wording(severity).title)
+    return escape_controls(get_wording(severity).title)
 
 
 def _describe_deletion(resource_type: str) -> str:
@@ -273,20 +290,21 @@ def _describe_deletion(resource_type: str) -> str:
     return f"the {' '.join(words)} was deleted"
 
 
-def _describe_change(change: _Change, kind: Kind) -> str:
+def _describe_change(change: _Change, kind: Kind, *, is_past: bool) -> str:
     """Describe the values, as in `Timeout changed from 3 to 30`. Only plain values are quoted."""
     path = change.path
     name = _format_path(change.path)
     old = _format_value(change.expected)
     new = _format_value(change.live)
+    verb = "was" if is_past else "is"
     if change.kind is FieldKind.MOVED:
         return f"{name} was moved"
     if change.kind is FieldKind.UNCERTAIN:
-        return f"{name} is {new or 'set'}"
+        return f"{name} {verb} {new or 'set'}"
     if kind is Kind.TEMPLATE_MISMATCH:
         # The deployment may never have applied the template's value, so nothing need have changed.
         if old and new:
-            return f"{name} is {new}, but the template has {old}"
+            return f"{name} {verb} {new}, but the template has {old}"
         return f"{name} differs from the template"
     if change.live is ABSENT:
         return f"{name} was removed"
@@ -303,18 +321,19 @@ def _describe_change(change: _Change, kind: Kind) -> str:
     return f"{name} changed"
 
 
-def _describe_later_change(change: _Change, expected_from: ExpectedFrom) -> str:
+def _describe_later_change(change: _Change, expected_from: ExpectedFrom, *, is_past: bool) -> str:
     """Say what a value is after a second edit, which did not start from the expected value."""
     name = _format_path(change.path)
     expected = _format_value(change.expected)
     live = _format_value(change.live)
     if not live or live == expected or change.kind is FieldKind.MOVED:
         return f"{name} changed again"
+    verb = "was" if is_past else "is now"
     if not expected:
-        return f"{name} is now {live}"
+        return f"{name} {verb} {live}"
     if change.kind is FieldKind.UNDECLARED:
         expected_from = ExpectedFrom.SNAPSHOT
-    return f"{name} is now {live}, not {expected} as {_BASELINES.get(expected_from, 'deployed')}"
+    return f"{name} {verb} {live}, not {expected} as {_BASELINES.get(expected_from, 'deployed')}"
 
 
 def _describe_open_port(finding: Finding) -> str:

@@ -173,6 +173,7 @@ def test_finding_without_an_expected_value_keeps_its_whole_reason_and_one_note(s
     stack.scan()
     (finding,) = list_open(stack)
     first, second, unverified, override = finding.severity.reason.split("; ")
+    assert finding.severity.wording and finding.severity.wording.notes.count(override) == 1
     assert (first, second, override) == ("first", "second", note)
     assert "cannot verify" in unverified
 

@@ -39,7 +39,7 @@ def test_a_finished_scan_has_exactly_the_documented_shape(
 ) -> None:
     origin = StateOrigin(bucket="state", key="cdkd/Shop/us-east-1/state.json", etag='"e"', version_id="v1")
     stored = _serialize(document(drifted, finding(Outcome.NOT_SUPPORTED, "X"), origin=origin))
-    assert stored["findings"][0].pop("severity").keys() == {"level", "reason", "rule", "controls"}
+    assert stored["findings"][0].pop("severity").keys() == {"level", "reason", "rule", "controls", "wording"}
     assert stored == {
         "schemaVersion": 4,
         "source": "cdkd",

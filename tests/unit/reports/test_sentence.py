@@ -9,12 +9,15 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.severity.classify import classify_change
+from driftwarden.compare.severity.deletions import classify_deletion
+from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
 from driftwarden.core.redacted import RedactedPath
+from driftwarden.core.severity import Wording
 from driftwarden.reports.sentence import (
     find_further_reason,
     summarize_finding,
@@ -118,7 +121,7 @@ def test_template_mismatch_is_not_called_a_change() -> None:
         (
             "Urls.a",
             "ADD-PUBLIC",
-            "An added URL exposes it, open to the internet",
+            "An added URL exposes it",
             "a in Urls was added, open to the internet (an added URL exposes it)",
         ),
         ("Filters.a", "A-MEMBER", "data leaves", "data leaves (an entry of Filters was added)"),
@@ -154,24 +157,32 @@ def test_every_rule_gives_a_short_sentence() -> None:
 
 
 @pytest.mark.parametrize(
-    ("sentence", "rule", "reason", "further"),
+    ("title", "rule", "wording", "further"),
     [
-        ("Timeout changed from 3 to 9", "B-TUNE", "a limit changed", "a limit changed"),
-        ("the database is public (A changed)", "P-DB", "the database is public", ""),
-        (
-            "versioning is disabled",
-            "D-VER",
-            "versioning is disabled: overwritten data is lost",
-            "overwritten data is lost",
-        ),
-        ("a restriction was removed", "A-X", "a restriction was removed (a risk)", "a risk"),
-        ("port 22 is open to the internet", "P-SG-ADMIN", "admin port open to the internet", ""),
-        ("the queue was deleted", "G3", "the resource was deleted", ""),
-        ("the trail was deleted", "L-TRAIL", "nothing is logged", "nothing is logged"),
+        ("Timeout changed from 3 to 9", "B-TUNE", Wording(title="a limit changed"), "a limit changed"),
+        ("the database is public", "P-DB", Wording(title="the database is public"), ""),
+        ("logs are off", "L-X", Wording(title="logs are off", consequence="none are kept"), "none are kept"),
+        ("A changed", "L-X", Wording(title="logs are off", consequence="a risk"), "logs are off: a risk"),
+        ("tag off was added", "L-X", Wording(title="off"), "off"),
+        ("port 22 is open to the internet", "P-SG-ADMIN", Wording(title="an admin port is open"), ""),
     ],
 )
-def test_further_reason_omits_what_the_sentence_says(
-    sentence: str, rule: str, reason: str, further: str
+def test_further_reason_omits_what_the_title_says(
+    title: str, rule: str, wording: Wording, further: str
 ) -> None:
-    severity = Severity(level=SeverityLevel.HIGH, rule=rule, reason=reason)
-    assert find_further_reason(sentence, severity) == further
+    severity = build_severity(rule, SeverityLevel.HIGH, wording)
+    assert find_further_reason(severity, title) == further
+    assert find_further_reason(severity.add_note("a note"), title) == f"{further}; a note".removeprefix("; ")
+
+
+@pytest.mark.parametrize(
+    ("type_name", "further"),
+    [
+        ("SQS::Queue", ""),
+        ("SecretsManager::Secret", ""),
+        ("CloudTrail::Trail", "API activity is no longer logged"),
+    ],
+)
+def test_further_reason_does_not_repeat_a_deletion(type_name: str, further: str) -> None:
+    severity = classify_deletion(f"AWS::{type_name}")
+    assert find_further_reason(severity, "the thing was deleted", is_deleted=True) == further

@@ -8,14 +8,17 @@ from typing import Final
 from driftwarden.compare.severity.exposure import PolicyEdit
 from driftwarden.compare.severity.grants import classify_policies
 from driftwarden.compare.severity.policies import extract_statements, is_allow, is_public
+from driftwarden.compare.severity.rule import build_severity
+from driftwarden.core.formatting.names import lower_first
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.severity import Wording
 from driftwarden.resources.spec.children import Child, ChildCollection
 
-_CHILD: Final = Severity(level=SeverityLevel.MEDIUM, reason="a child resource was added", rule="ADD-CHILD")
-_DENYING_CHILD: Final = replace(_CHILD, reason="An added entry denies traffic")
-_PUBLIC_CHILD: Final = Severity(
-    level=SeverityLevel.CRITICAL, reason="open to the internet", rule="ADD-PUBLIC"
+_CHILD: Final = build_severity("ADD-CHILD", SeverityLevel.MEDIUM, "a child resource was added")
+_DENYING_CHILD: Final = _CHILD.reword(
+    Wording(title="an added entry denies traffic", published="An added entry denies traffic")
 )
+_PUBLIC_CHILD: Final = build_severity("ADD-PUBLIC", SeverityLevel.CRITICAL, "open to the internet")
 
 
 def classify_addition(collection: ChildCollection, child: Child) -> Severity:
@@ -36,6 +39,9 @@ def classify_addition(collection: ChildCollection, child: Child) -> Severity:
 
     if child.get("RuleAction") == "deny":
         return _DENYING_CHILD
+    wording = Wording(title=lower_first(collection.effect), published=collection.effect)
     if collection.is_public and collection.is_public(child):
-        return replace(_PUBLIC_CHILD, reason=f"{collection.effect}, {_PUBLIC_CHILD.reason}")
-    return replace(_CHILD, level=collection.level, reason=collection.effect)
+        return _PUBLIC_CHILD.reword(
+            replace(wording, published=f"{collection.effect}, {_PUBLIC_CHILD.reason}")
+        )
+    return replace(_CHILD.reword(wording), level=collection.level)

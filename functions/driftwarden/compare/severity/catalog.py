@@ -1,22 +1,17 @@
-"""List the built-in severities, and look up the wording that their rules declare.
-
-Reports, alerts and plans publish only a `reason`: that of the rule, followed by the notes of the scan.
-"""
+"""List the built-in severities."""
 
 from __future__ import annotations
 
-import re
+from dataclasses import replace
 from functools import cache, lru_cache
 from importlib import import_module
 from pkgutil import iter_modules
-from typing import Final
 
 from driftwarden.compare import severity as package
 from driftwarden.compare.severity.leaf_ratings import DEFAULT_SEVERITY
 from driftwarden.compare.severity.rules import RULES
+from driftwarden.core.formatting.names import lower_first
 from driftwarden.core.severity import Severity, Wording
-
-_START_OF_NOTES: Final = re.compile(r"; | \(|$")
 
 
 @cache
@@ -35,25 +30,18 @@ def list_coded_severities() -> list[Severity]:
     return list(dict.fromkeys(value for value in values if isinstance(value, Severity)))
 
 
+def get_wording(severity: Severity) -> Wording:
+    """Return the wording of a severity, also if version 0.11.0 stored it."""
+    return severity.wording or _convert_old_reason(severity)
+
+
 @lru_cache(maxsize=1024)
-def find_wording(severity: Severity) -> Wording:
-    """Return the wording of a severity, also if it was read from a document."""
-    reasons = [severity.reason[: match.start()] for match in _START_OF_NOTES.finditer(severity.reason)]
-    for reason in reversed(reasons):
-        if declared := _index_wordings().get(reason):
-            return declared
-
-    # The reason was built for one finding, as from the name of its property or its kind of child.
-    reason = reasons[0]
+def _convert_old_reason(severity: Severity) -> Wording:
+    """Version 0.11.0 stored one text: a reason of the rule or the default one, and then the notes."""
+    reason, _, notes = severity.reason.partition("; ")
+    for known in (*list_severities(), replace(DEFAULT_SEVERITY, rule=severity.rule)):
+        if known.rule == severity.rule and known.wording and severity.reason.startswith(known.reason):
+            return replace(known.wording, notes=severity.reason.removeprefix(known.reason).lstrip(",; "))
     if severity.is_stricter or severity.rule in ("", DEFAULT_SEVERITY.rule):
-        return Wording(consequence=reason)
-    if severity.rule.startswith("ADD-"):
-        effect = reason.removesuffix(", open to the internet")
-        return Wording(title=effect[:1].lower() + effect[1:], published=reason)
-    return Wording(title=reason)
-
-
-@cache
-def _index_wordings() -> dict[str, Wording]:
-    wordings = filter(None, (severity.declared_wording for severity in list_severities()))
-    return {wording.reason: wording for wording in wordings}
+        return Wording(consequence=reason, notes=notes)
+    return Wording(title=lower_first(reason), notes=notes)

@@ -23,6 +23,7 @@ from driftwarden.compare.severity.exposure import PolicyEdit, merge_network_sett
 from driftwarden.compare.severity.grants import is_deny_rewritten
 from driftwarden.compare.severity.leaf_ratings import (
     DEFAULT_SEVERITY,
+    DEFAULT_WORDING,
     classify_leaves,
     get_rank,
     is_wording_untrue,
@@ -35,6 +36,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState, Severity, SeverityLevel
 from driftwarden.core.property_paths import get_value, iter_leaves
+from driftwarden.core.severity import Wording
 
 _ACCESS_PATH: Final = re.compile(r"Statement|Principal|Policy(Document|Arns)|Policies|Ingress|CidrIp|^Code\b")
 """Policies, traffic rules and code, which are rated by their contents instead of a rule for their path."""
@@ -154,7 +156,7 @@ def _classify_property_change(
     worst = min(severities, key=get_rank, default=DEFAULT_SEVERITY)
     edit = PolicyEdit(resource_type, prepared.expected, prepared.live, declared or {})
     if is_deny_rewritten(edit, worst) or is_wording_untrue(worst, prepared, resource_type, edit.properties):
-        worst = replace(worst, reason=DEFAULT_SEVERITY.reason)
+        worst = worst.reword(DEFAULT_WORDING)
     return replace(worst, controls=filter_controls(worst.controls, resource_type))
 
 
@@ -165,4 +167,9 @@ def _explain_mismatch(change: Difference, severity: Severity) -> Severity:
         cause = "a deploy captured earlier drift"
     else:
         cause = "not seen as drift, so cdkd may have failed to apply it"
-    return replace(severity, reason=f"{severity.reason} (template mismatch: {cause})")
+    remark = f"template mismatch: {cause}"
+    wording = severity.wording or Wording()
+    consequence = "; ".join(filter(None, (wording.consequence, remark)))
+    return severity.reword(
+        replace(wording, consequence=consequence, published=f"{severity.reason} ({remark})")
+    )

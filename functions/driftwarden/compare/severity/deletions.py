@@ -45,9 +45,7 @@ DELETION_RULES: Final = {
     "*::*Policy": build_severity(
         "A-DENY", SeverityLevel.HIGH, "what the policy allows or denies no longer applies"
     ),
-    "EC2::NetworkAclEntry": build_severity(
-        "P-NACL", SeverityLevel.HIGH, "traffic it denied may now be allowed"
-    ),
+    "EC2::NetworkAclEntry": build_severity("P-NACL", SeverityLevel.HIGH, "traffic it denied may be allowed"),
     "EC2::Route": build_severity("P-ROUTE-GONE", SeverityLevel.MEDIUM, "the destination may be unreachable"),
     "EC2::SecurityGroup*gress Lambda::*Permission": _REVOKED,
     "*::Alias": build_severity(

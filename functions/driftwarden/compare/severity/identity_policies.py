@@ -14,6 +14,7 @@ from driftwarden.compare.severity.escalation import classify_new_escalation
 from driftwarden.compare.severity.policies import Statement, applies_to_all_resources, get_actions
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.core.severity import Wording
 
 USER_POLICY: Final = build_severity(
     "A-USERPOL", SeverityLevel.HIGH, "permissions are attached directly to a user", "IAM.2 CIS-1.14"
@@ -30,9 +31,9 @@ _SERVICE_WILDCARD: Final = build_severity(
 WIDER: Final = build_severity("A-WIDE", SeverityLevel.HIGH, "additional permissions are granted")
 _GRANTS: Final = {
     AccessLevel.METADATA: build_severity("A-WIDE", SeverityLevel.MEDIUM, "more metadata can be listed"),
-    AccessLevel.READ: replace(WIDER, reason="more data can be read"),
-    AccessLevel.WRITE: replace(WIDER, reason="more write actions are allowed"),
-    AccessLevel.PERMISSIONS: replace(WIDER, reason="permissions can be managed or passed on"),
+    AccessLevel.READ: WIDER.reword(Wording(title="more data can be read")),
+    AccessLevel.WRITE: WIDER.reword(Wording(title="more write actions are allowed")),
+    AccessLevel.PERMISSIONS: WIDER.reword(Wording(title="permissions can be managed or passed on")),
     AccessLevel.UNKNOWN: WIDER,
 }
 
@@ -70,7 +71,7 @@ def classify_identity_grant(resource_type: str, statement: Statement) -> Severit
     if resource_type == "AWS::IAM::User":
         return USER_POLICY
     if is_wide:
-        return replace(severity, reason=f"{severity.reason}, on all resources")
+        return severity.reword(Wording(title=f"{severity.reason}, on all resources"))
     return severity
 
 

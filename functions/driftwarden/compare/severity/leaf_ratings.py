@@ -26,9 +26,8 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import Properties, Severity, SeverityLevel
 from driftwarden.core.severity import Wording
 
-DEFAULT_SEVERITY: Final = build_severity(
-    "G5", SeverityLevel.MEDIUM, Wording(published="behaviour may differ")
-)
+DEFAULT_WORDING: Final = Wording(published="behaviour may differ")
+DEFAULT_SEVERITY: Final = build_severity("G5", SeverityLevel.MEDIUM, DEFAULT_WORDING)
 _LONGER_RETENTION: Final = build_stricter_severity(
     DEFAULT_SEVERITY.rule, DEFAULT_SEVERITY.level, "data is kept longer"
 )

@@ -57,7 +57,7 @@ _WIDER_RESOURCE_POLICY: Final = build_severity(
 )
 _RESOURCE_METADATA: Final = build_severity("P-RES-X", SeverityLevel.MEDIUM, "more metadata can be listed")
 FIRST_POLICY: Final = build_severity(
-    "A-LIMIT", SeverityLevel.HIGH, "access is now limited to what a new policy allows"
+    "A-LIMIT", SeverityLevel.HIGH, "access is limited to what a new policy allows"
 )
 _LOCKOUT: Final = build_severity("A-LOCKOUT", SeverityLevel.HIGH, "the policy denies everyone all access")
 _LOG_DELIVERY: Final = build_severity(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from functools import cached_property
 from typing import Final
@@ -120,9 +120,10 @@ def build_severity(rule: str, level: SeverityLevel, wording: Wording | str, cont
     if isinstance(wording, str):
         wording = Wording(title=wording)
     ids = _parse_control_ids(controls)
-    return Severity(level=level, reason=wording.reason, rule=rule, controls=ids, declared_wording=wording)
+    return Severity(level=level, reason=wording.reason, rule=rule, controls=ids, wording=wording)
 
 
 def build_stricter_severity(rule: str, level: SeverityLevel, effect: str) -> Severity:
     """Build the severity of a change that is stricter than the template, such as `data is kept longer`."""
-    return Severity(level=level, reason=f"stricter than the template: {effect}", rule=rule, is_stricter=True)
+    wording = Wording(consequence=f"stricter than the template: {effect}")
+    return replace(build_severity(rule, level, wording), is_stricter=True)

@@ -6,7 +6,6 @@ for list positions.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Final
 
 from driftwarden.compare.rules import PropertyContext, get_root_context
@@ -69,7 +68,7 @@ def rate_size(leaf: LeafChange, resource_type: str) -> Severity | None:
     was_unlimited = before == 0 and shortens_retention(leaf)
     if before is not None and not was_unlimited and _is_large_change(before, after):
         if before == default:  # A finding does not show it if the template omits the value.
-            return replace(_LARGE, reason=f"{_LARGE.reason}; the default is {before:.15g}")
+            return _LARGE.reword(Wording(consequence=f"{_LARGE.reason}; the default is {before:.15g}"))
         return _LARGE
     return None
 

@@ -2,25 +2,20 @@
 
 from typing import Final
 
-from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.compare.severity.rule import build_severity
+from driftwarden.core.severity import SeverityLevel
 
-CREATED: Final = Severity(
-    level=SeverityLevel.LOW, reason="the resource was created outside any stack", rule="U-CREATED"
-)
-RETAINED: Final = Severity(
-    level=SeverityLevel.LOW, reason="a stack left the resource behind", rule="U-RETAINED"
-)
-NEW_USER: Final = Severity(
-    level=SeverityLevel.CRITICAL, reason="an IAM user was created outside any stack", rule="U-USER"
+CREATED: Final = build_severity("U-CREATED", SeverityLevel.LOW, "the resource was created outside any stack")
+RETAINED: Final = build_severity("U-RETAINED", SeverityLevel.LOW, "a stack left the resource behind")
+NEW_USER: Final = build_severity(
+    "U-USER", SeverityLevel.CRITICAL, "an IAM user was created outside any stack"
 )
 """A user's key or password lets someone in from outside, whatever its permissions are today."""
-NEW_TRUST: Final = Severity(
-    level=SeverityLevel.CRITICAL,
-    reason="an identity provider or trust anchor was created outside any stack",
-    rule="U-TRUST",
+NEW_TRUST: Final = build_severity(
+    "U-TRUST", SeverityLevel.CRITICAL, "an identity provider or trust anchor was created outside any stack"
 )
-SERVICE_ACCOUNT_TRUST: Final = Severity(
-    level=SeverityLevel.HIGH,
-    reason="outside any stack, only one service account of an EKS cluster is trusted",
-    rule="A-TRUST-OIDC",
+SERVICE_ACCOUNT_TRUST: Final = build_severity(
+    "A-TRUST-OIDC",
+    SeverityLevel.HIGH,
+    "outside any stack, only one service account of an EKS cluster is trusted",
 )

@@ -63,6 +63,11 @@ def truncate_list(texts: Sequence[str], limit: int) -> list[str]:
     return list(texts)
 
 
+def lower_first(sentence: str) -> str:
+    """Return a sentence with a lowercase first letter, for use as a clause."""
+    return sentence[:1].lower() + sentence[1:]
+
+
 def format_count(number: int, noun: str) -> str:
     """Format a count with its noun, such as `1 resource` or `2 resources`."""
     if number == 1:

@@ -31,6 +31,7 @@ from driftwarden.reports.description import (
     describe_reason,
 )
 from driftwarden.reports.field_lines import format_lines
+from driftwarden.reports.stored_dataclasses import dump_dataclass
 
 MAX_NAME_LENGTH: Final = 255
 MAX_TEXT_LENGTH: Final = 600
@@ -230,9 +231,16 @@ def _format_edits(changes: Iterable[SentChange], limit: int) -> list[str]:
 
 def build_remaining_entry(drift: RemainingDrift) -> dict[str, Any]:
     """Build the entry for a finding that is still open after a revert."""
-    known = drift.model_dump(mode="json", by_alias=True, include=set(RemainingDrift.model_fields))
+    known = drift.model_dump(
+        mode="json", by_alias=True, include=RemainingDrift.model_fields.keys() - {"wording"}
+    )
     fields = [shorten(line, MAX_TEXT_LENGTH) for line in known.pop("fields")]
-    return {name: shorten(text, MAX_TEXT_LENGTH) for name, text in known.items()} | {"fields": fields}
+    entry: dict[str, Any] = {name: shorten(text, MAX_TEXT_LENGTH) for name, text in known.items()}
+    if drift.wording:
+        entry["wording"] = dump_dataclass(
+            drift.wording.map_texts(lambda text: shorten(text, MAX_TEXT_LENGTH))
+        )
+    return entry | {"fields": fields}
 
 
 def build_stack_fields(stack: StackId) -> dict[str, str]:

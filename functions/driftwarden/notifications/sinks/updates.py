@@ -15,6 +15,7 @@ from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.severity import Wording
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredFacts
@@ -127,4 +128,4 @@ def _build_unlisted_finding(tracked: TrackedFinding, document: ScanReport) -> Fi
     elif tracked.is_open and document.error:
         reason = f"{document.error.error_class}: {document.error.message}"
     finding = tracked.to_finding(document.stack_id)
-    return replace(finding, severity=replace(finding.severity, reason=reason))
+    return replace(finding, severity=finding.severity.reword(Wording(consequence=reason)))

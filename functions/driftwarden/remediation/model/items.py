@@ -16,6 +16,7 @@ from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.reports.field_lines import describe_undo, needs_fields
+from driftwarden.reports.stored_dataclasses import StoredWording
 from driftwarden.resources.spec.warnings import UpdateWarning
 
 _NULL: Any = None
@@ -68,8 +69,9 @@ class DependentChange(ExtensibleModel):
 class PlanItem(ExtensibleModel):
     """A change or removal that can be selected by its path.
 
-    `severity`, `rule`, `reason` and `summary` are those of its finding, as is `isStricter`.
+    `severity`, `rule`, `reason`, `wording` and `summary` are those of its finding, as is `isStricter`.
     `summaryLead` is the start of `summary`, if parentheses follow it.
+    `pastTitle` is that title once the edit is undone, if it differs.
     With `ratesWrite`, `severity` and `reason` are those of the write, which is worse than the drift.
     With `isOwnerUnknown`, `reason` also says that another stack may declare the value.
     `fields` are the parts that the write changes in a list, an object or a long value, one line for each.
@@ -88,8 +90,10 @@ class PlanItem(ExtensibleModel):
     severity: SeverityLevel | None = None
     rule: str = ""
     reason: str = ""
+    wording: StoredWording | None = None
     summary: str = ""
     summary_lead: str = ""
+    past_title: str = ""
     is_stricter: bool = False
     rates_write: bool = False
     is_owner_unknown: bool = False
@@ -139,7 +143,13 @@ class PlanItem(ExtensibleModel):
         level = self.severity or SeverityLevel.MEDIUM
         if self.rates_write:
             return Severity(level=level, rule=self.rule, reason="")
-        return Severity(level=level, rule=self.rule, reason=self.reason, is_stricter=self.is_stricter)
+        return Severity(
+            level=level,
+            rule=self.rule,
+            reason=self.reason,
+            is_stricter=self.is_stricter,
+            wording=self.wording,
+        )
 
     @property
     def mark(self) -> str:

@@ -229,6 +229,10 @@ class ItemBuilder:
             "reason": finding.severity.reason,
             "summary": summary.text,
         }
+        if finding.severity.wording:
+            fields["wording"] = finding.severity.wording
+        if summary.past_title:
+            fields["past_title"] = summary.past_title
         if summary.lead:
             fields["summary_lead"] = summary.lead
         if finding.severity.is_stricter:

@@ -164,7 +164,9 @@ def _iter_snapshot_changes(resource: ResourceResult, shown: Sequence[Finding]) -
 
 def _iter_severities(resource: ResourceResult, shown: Sequence[Finding]) -> _Entries:
     for finding in _join_elements(resource, shown):
-        entry = dump_dataclass(replace(finding.severity, built_in_level=None, is_stricter=False))
+        entry = dump_dataclass(
+            replace(finding.severity, built_in_level=None, is_stricter=False, wording=None)
+        )
         if finding.path:
             entry = {"path": format_cdkd_path(finding.path), **entry}
         yield "severities", entry

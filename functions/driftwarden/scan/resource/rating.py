@@ -11,11 +11,13 @@ from typing import TYPE_CHECKING, Final
 from driftwarden.compare.canonical.policy import has_statements
 from driftwarden.compare.changed_fields import find_unequal_fields
 from driftwarden.compare.severity.credentials import PLAINTEXT_CREDENTIAL
+from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.changed_fields import FieldKind, FieldPosition, narrow_to_element, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, UNKNOWN, Severity, SeverityLevel
+from driftwarden.core.severity import Wording
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.output.findings import exposes_credential
@@ -23,8 +25,8 @@ from driftwarden.secrets.output.findings import exposes_credential
 if TYPE_CHECKING:
     from driftwarden.compare.severity.classify import StackClassifier
 
-_UNRATED: Final = Severity(
-    level=SeverityLevel.HIGH, reason="an internal error prevented the rating, so check this edit", rule=""
+_UNRATED: Final = build_severity(
+    "", SeverityLevel.HIGH, Wording(consequence="an internal error prevented the rating, so check this edit")
 )
 _MAX_GROUPS: Final = 16
 """How many groups of fields are rated within their whole value. Each such rating reads all of it."""

@@ -180,11 +180,16 @@ class Redactor:
         return RedactedPath(map_path_keys(path, self.redact_text))
 
     def redact_severity(self, severity: Severity) -> Severity:
-        """Redact both of a severity's reasons."""
+        """Redact a severity's reasons and its wording. Unchanged objects stay shared."""
         severity = self.redact_reason(severity)
-        if not severity.built_in_reason:
+        if severity.built_in_reason:
+            severity = dataclasses.replace(
+                severity, built_in_reason=self.redact_text(severity.built_in_reason)
+            )
+        wording = severity.wording and severity.wording.map_texts(self.redact_text)
+        if wording == severity.wording:
             return severity
-        return dataclasses.replace(severity, built_in_reason=self.redact_text(severity.built_in_reason))
+        return dataclasses.replace(severity, wording=wording)
 
     def redact_reason(self, item: _Reasoned) -> _Reasoned:
         """Redact the reason, which can include free text from a user. Unchanged objects stay shared."""

@@ -17,6 +17,7 @@ from driftwarden.compare.rules.elements import (
     is_list_element,
     unwrap_pair,
 )
+from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.changed_fields import WHOLE_VALUE, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, Suppression
@@ -26,12 +27,12 @@ from driftwarden.core.model import (
     PropertyPath,
     ResourceState,
     SecretText,
-    Severity,
     SeverityLevel,
 )
 from driftwarden.core.policy_copies import add_target
 from driftwarden.core.property_paths import iter_strings, map_keys, map_leaves, prune
 from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
+from driftwarden.core.severity import Wording
 from driftwarden.core.unknown_values import contains_unknown, describe_unknown
 from driftwarden.resources.registry import find_compound_at
 from driftwarden.secrets.by_form.credential_positions import is_in_secret_pair
@@ -57,7 +58,7 @@ _NOT_A_CREDENTIAL: Final = re.compile(
     r"|/[\w./-]+"  # A parameter name, such as /prod/db/password
 )
 """Flags, keywords and parameter names, which are masked only because of the name of their field."""
-_UNRATED: Final = Severity(level=SeverityLevel.MEDIUM, reason="not rated", rule="")
+_UNRATED: Final = build_severity("", SeverityLevel.MEDIUM, Wording(consequence="not rated"))
 _CHILD_PATH: Final = ("Child",)
 """A neutral path for masking an added child resource.
 

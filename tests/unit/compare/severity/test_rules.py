@@ -5,12 +5,16 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from pydantic import TypeAdapter
 
-from driftwarden.compare.severity.catalog import find_wording, list_severities
+from driftwarden.compare.severity.catalog import get_wording, list_severities
 from driftwarden.compare.severity.classify import StackClassifier, classify_change
+from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.severity import Wording
+from driftwarden.reports.stored_dataclasses import StoredSeverity
 
 PUBLIC_TCP = {"IpProtocol": "tcp", "CidrIp": "0.0.0.0/0"}
 BUCKET_ARN = "arn:aws:s3:::shop/*"
@@ -361,9 +365,23 @@ def test_capacity_of_an_on_demand_table_is_no_quantity_at_zero(type_name: str) -
     assert [classify_change(item, type_name).level for item in (table, index)] == ["low", "low"]
 
 
-def test_published_reason_leads_back_to_the_declared_wording() -> None:
+def test_every_severity_has_the_wording_of_its_reason() -> None:
     for declared in list_severities():
-        if wording := declared.declared_wording:
-            stored = Severity(level=declared.level, rule=declared.rule, reason=wording.reason)
-            assert find_wording(stored) == wording
-            assert find_wording(stored.add_note("low because: metadata only (a); b")) == wording
+        assert declared.wording and declared.wording.reason == declared.reason, declared.rule
+
+
+def test_severity_that_was_stored_without_a_wording_gets_that_of_its_rule() -> None:
+    note = "low because: metadata only (a); b"
+    for declared in list_severities():
+        stored = Severity(level=declared.level, rule=declared.rule, reason=declared.reason)
+        assert get_wording(stored) == declared.wording
+        assert get_wording(stored.add_note(note)) == declared.add_note(note).wording
+
+
+def test_stored_wording_does_not_depend_on_the_reason() -> None:
+    wording = Wording(title="a; b (c)", consequence="d; e", published="metadata only")
+    severity = build_severity("C-TEXT", SeverityLevel.LOW, wording).add_note("f").add_note("g")
+    adapter = TypeAdapter[Severity](StoredSeverity)
+    stored = adapter.validate_json(adapter.dump_json(severity))
+    assert stored.reason == "metadata only; f; g"
+    assert get_wording(stored) == Wording(title="a; b (c)", consequence="d; e", notes="f; g")

@@ -28,6 +28,7 @@ from driftwarden.core.findings import (
 )
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, Outcome, SecretText, Severity, SeverityLevel, SourceKind, StackRef
+from driftwarden.core.severity import Wording
 from driftwarden.secrets import Redactor, ResolvedBaseline, build_finding
 from driftwarden.secrets.text.entropy import is_distinctive
 from tests.support.scanners import make_record
@@ -313,6 +314,14 @@ def test_base64_without_a_secret_is_shown() -> None:
 def test_reason_without_a_secret_is_not_copied() -> None:
     severity = Severity(level=SeverityLevel.LOW, reason="plain", rule="")
     assert build_redactor(CANARY).redact_reason(severity) is severity
+
+
+def test_secret_is_masked_in_each_part_of_a_wording() -> None:
+    wording = Wording(title=CANARY, consequence=CANARY, published=CANARY)
+    severity = Severity(level=SeverityLevel.LOW, reason="", rule="").reword(wording).add_note(CANARY)
+    redacted = build_redactor(CANARY).redact_severity(severity)
+    assert CANARY not in repr(redacted)
+    assert redacted.wording == Wording(title="***", consequence="***", notes="***")
 
 
 @table(

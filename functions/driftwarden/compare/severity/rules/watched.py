@@ -26,7 +26,7 @@ RULES: Final = (
         paths=CREATION_MARKER,
         when=_RECREATED,
         level=SeverityLevel.HIGH,
-        title="another resource now has the name, as after a restore or a switchover",
+        title="another resource has the name, as after a restore or a switchover",
         consequence="check its data",
     ),
     BuiltinRule(
