@@ -63,6 +63,14 @@ def test_email_and_status_give_a_reason_once(stack: WatchedStack) -> None:
         assert (words.count("not known yet"), words.count("can be 15 minutes late")) == (1, 1)
 
 
+def test_end_does_not_call_the_value_current(stack: WatchedStack) -> None:
+    set_timeout(stack, 41)
+    set_timeout(stack, 42)
+    assert set_timeout(stack, 30).startswith(
+        "Was medium, and has ended: VisibilityTimeout was 42, not 30 as "
+    )
+
+
 def test_end_quotes_the_title_that_alerted(stack: WatchedStack) -> None:
     set_timeout(stack, 41)
     assert set_timeout(stack, 30).startswith(

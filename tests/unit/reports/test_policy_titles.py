@@ -22,6 +22,7 @@ WRITE = {**READ, "Action": "s3:PutObject"}
 PUBLIC = {**READ, "Principal": "*"}
 LIMIT = {**PUBLIC, "Effect": "Deny", "Condition": {"NotIpAddress": {"aws:SourceIp": "203.0.113.0/28"}}}
 TLS = {**LIMIT, "Action": "*", "Condition": {"Bool": {"aws:SecureTransport": "false"}}}
+PUBLIC_TITLE = "the bucket is publicly readable"
 RULE_TITLE = "the resource policy grants additional access"
 
 
@@ -55,19 +56,7 @@ def scan_policy(before: Any, after: Any, kind: str = "S3::BucketPolicy") -> Find
             "role app may now call s3:PutObject, and 2 more grants",
         ),
         ([READ], [{**READ, "Resource": "*"}], "role app may now call s3:GetObject on other resources"),
-        (
-            [READ],
-            [WRITE, PUBLIC],
-            "the bucket is publicly readable; anyone may now call s3:GetObject, and 1 more grant",
-        ),
-        ([LIMIT, PUBLIC], [PUBLIC], "the bucket is publicly readable; anyone may now call s3:GetObject"),
         ([LIMIT], [LIMIT, PUBLIC], "callers who meet a condition may now call s3:GetObject"),
-        (
-            [TLS],
-            [TLS, WRITE, {**READ, "Principal": STRANGER}],
-            "an untrusted AWS account was added; "
-            "account 777788889999 may now call s3:GetObject, and 1 more grant",
-        ),
         (
             [{**READ, "Action": "s3:GetObject*"}],
             [READ],
@@ -99,15 +88,38 @@ def scan_policy(before: Any, after: Any, kind: str = "S3::BucketPolicy") -> Find
     ],
 )
 def test_title_names_the_deciding_grant(before: Any, after: Any, title: str) -> None:
-    assert build_summary(scan_policy(before, after)).title == title
+    summary = build_summary(scan_policy(before, after))
+    assert summary.title == title
+    assert summary.to_past().text == summary.text.replace(" now ", " ")
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "title", "detail"),
+    [
+        ([READ], [WRITE, PUBLIC], PUBLIC_TITLE, "anyone may now call s3:GetObject, and 1 more grant"),
+        ([LIMIT, PUBLIC], [PUBLIC], PUBLIC_TITLE, "anyone may now call s3:GetObject"),
+        (
+            [TLS],
+            [TLS, WRITE, {**READ, "Principal": STRANGER}],
+            "an untrusted AWS account was added",
+            "account 777788889999 may now call s3:GetObject, and 1 more grant",
+        ),
+    ],
+)
+def test_critical_grant_is_the_detail_of_the_rules_title(
+    before: Any, after: Any, title: str, detail: str
+) -> None:
+    summary = build_summary(scan_policy(before, after))
+    assert (summary.title, summary.text) == (title, f"{title} ({detail})")
+    assert summary.to_past().text == summary.text.replace(" now ", " ")
 
 
 def test_escalation_names_its_action() -> None:
     grant = {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}
     wider = {**grant, "Action": ["s3:PutBucketPolicy", "ssm:SendCommand"]}
-    assert build_summary(scan_policy([grant], [wider], "IAM::ManagedPolicy")).title == (
-        "the policy allows privilege escalation; "
-        "the policy now allows ssm:SendCommand on all resources, and 1 more grant"
+    assert build_summary(scan_policy([grant], [wider], "IAM::ManagedPolicy")).text == (
+        "the policy allows privilege escalation "
+        "(the policy now allows ssm:SendCommand on all resources, and 1 more grant)"
     )
 
 
@@ -125,7 +137,7 @@ def test_allow_list_of_an_open_api_reads_as_a_limit() -> None:
     [
         ("aws:policy/AmazonS3FullAccess", "AmazonS3FullAccess was attached"),
         ("111122223333:policy/aws/ReadOnlyAccess", "customer policy ReadOnlyAccess was attached"),
-        ("aws:policy/IAMFullAccess", "administrator access is granted; IAMFullAccess was attached"),
+        ("aws:policy/IAMFullAccess", "administrator access is granted"),
     ],
 )
 def test_managed_policy_is_named(arn: str, title: str) -> None:

@@ -370,6 +370,10 @@ def test_every_severity_has_the_wording_of_its_reason() -> None:
         assert declared.wording and declared.wording.reason == declared.reason, declared.rule
 
 
+def test_no_title_says_now_because_it_also_names_an_ended_edit() -> None:
+    assert not [item.rule for item in list_severities() if "now" in get_wording(item).title.split()]
+
+
 def test_severity_that_was_stored_without_a_wording_gets_that_of_its_rule() -> None:
     note = "low because: metadata only (a); b"
     for declared in list_severities():
