@@ -90,7 +90,7 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
         (
             {"Queue": 30},
             {},
-            "INFO [ended] Shop us-east-1: has ended: VisibilityTimeout is now 6 (Queue)",
+            "INFO [ended] Shop us-east-1: has ended: VisibilityTimeout was 6 (Queue)",
         ),
         ({}, {"fault": "GetQueueAttributes"}, "HIGH [incomplete] Shop us-east-1: Queue not compared"),
         ({}, {}, "INFO [ended] Shop us-east-1: the scan is no longer incomplete"),
