@@ -5,8 +5,8 @@ The runs of a plan are numbered, because Step Functions reserves an execution na
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from datetime import UTC, datetime
+from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
@@ -19,8 +19,7 @@ from driftwarden.core.formatting.names import format_untrusted, truncate_list
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId, StackState
-from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import load_history
+from driftwarden.findings.storage.store import load_history, load_valid_history
 from driftwarden.gate.documents import Verification, VerificationStatus, shorten_id
 from driftwarden.gate.execution_verifier import VERIFY_STATE
 from driftwarden.gate.masked_values import hash_masked_values
@@ -36,8 +35,13 @@ from driftwarden.gate.stack_settings import RevertibleStack
 from driftwarden.gate.verification import check_approved, list_stale_paths, verify_resources
 from driftwarden.remediation.apply.remaining import list_remaining_drift
 from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
-from driftwarden.remediation.plan.coverage import add_scope_warnings, add_unplanned_findings
-from driftwarden.remediation.plan.partners import complete_request
+from driftwarden.remediation.plan.coverage import (
+    add_put_back_warnings,
+    add_scope_warnings,
+    add_unplanned_findings,
+)
+from driftwarden.remediation.plan.links import find_linked_resources
+from driftwarden.remediation.plan.partners import HistoryLoader, complete_request, guard_separate_put_backs
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import LiveResolver
@@ -94,13 +98,12 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     if isinstance(scan.scanner.resolver, LiveResolver):
         scan.scanner.resolver.register_stack_secrets(scan.scanner.state)
 
+    get_history = partial(load_valid_history, environment.bucket, stack_id)
     if isinstance(request, FindingsRequest):
         _refuse_ended_findings(environment, stack_id, request.findings, scan)
-        content, full_plan = _plan_findings(
-            request, stack, scan, lambda: load_history(environment.bucket, stack_id).content
-        )
+        content, full_plan = _plan_findings(request, stack, scan, get_history)
     else:
-        content, full_plan = _plan_stack(request, stack, scan)
+        content, full_plan = _plan_stack(request, stack, scan, get_history)
     # The time is part of the plan id, so an edit that ended and was made again needs a new approval.
     if ended_at := environment.audit_store.get_ended_findings(content).latest:
         content = content.model_copy(update={"last_ended_at": ended_at})
@@ -163,7 +166,7 @@ def _plan_findings(
     request: FindingsRequest,
     stack: RevertibleStack,
     scan: StackScanDetails,
-    get_history: Callable[[], FindingHistory],
+    get_history: HistoryLoader,
 ) -> tuple[PlanContent, PlanContent]:
     """Return the plan to approve for findings and their partners, and that plan before `limit_plan`."""
     requested = resolve_findings(request.findings, scan)
@@ -174,7 +177,7 @@ def _plan_findings(
 
 
 def _plan_stack(
-    request: RevertRequest, stack: RevertibleStack, scan: StackScanDetails
+    request: RevertRequest, stack: RevertibleStack, scan: StackScanDetails, get_history: HistoryLoader
 ) -> tuple[PlanContent, PlanContent]:
     """Return the plan to approve for a stack or a construct, and that plan before `limit_plan`."""
     # An empty `construct_path` stays unset, because the plan id covers each field that is set.
@@ -182,8 +185,9 @@ def _plan_stack(
     if request.construct_path:
         scope = PlanScope(removals=request.removals, construct_path=request.construct_path)
     limited = limit_scan(scan, scope)
-    full_plan = stack.create_plan(limited)
-    return add_unplanned_findings(limit_plan(full_plan, scope), limited), full_plan
+    full_plan = guard_separate_put_backs(stack.create_plan(limited), limited, get_history)
+    plan = add_put_back_warnings(limit_plan(full_plan, scope), limited)
+    return add_unplanned_findings(plan, limited), full_plan
 
 
 def _build_stored_review(environment: GateEnvironment, content: PlanContent) -> dict[str, Any]:
@@ -223,6 +227,7 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
     current = limit_plan(stack.create_unconfirmed_plan(limit_scan(rescan, scope)), scope, approved)
     verified = verify_resources(decision, current, check_approved(approved, rescan))
     stale = list_stale_paths(approved, rescan)
+    linked = find_linked_resources(decision.logical_ids, rescan)
 
     verification = Verification(
         **decision.run_fields,
@@ -230,7 +235,7 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
         resources=[
             item.model_copy(update={"stale_paths": stale.get(item.logical_id, [])}) for item in verified
         ],
-        still_drifted=list_remaining_drift(rescan.report.findings, rescan.report.resources),
+        still_drifted=list_remaining_drift(rescan.report.findings, rescan.report.resources, linked),
         not_compared=[resource.logical_id for resource in rescan.report.resources if resource.cause],
         nested_stacks=_list_drifted_nested_stacks(environment, approved.stack_id),
     )

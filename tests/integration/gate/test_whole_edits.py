@@ -80,14 +80,20 @@ def find_offer(stack: Stack) -> list[str]:
 
 def follow_alert(stack: Stack) -> str:
     """Run the revert that the next alert offers. Return the plan's text, on one line."""
-    command = find_offer(stack)
+    return run_revert(stack, find_offer(stack))
+
+
+def run_revert(stack: Stack, command: list[str]) -> str:
     if stack.tool == "cli":
         result = invoke_cli_without_capsys(*command, "--yes", "--reports-bucket", "reports")
         assert result.status == 0, result.output
         return " ".join(result.out.split())
+    return approve(stack, findings=command[2 : command.index("--reason")])
 
+
+def approve(stack: Stack, **request: Any) -> str:
     gate = stack.gate
-    plan = open_request(gate, findings=command[2 : command.index("--reason")])
+    plan = open_request(gate, **request)
     _subject, text = get_last_email(gate)
     gate.decide(plan)
     gate.execute(plan)
@@ -125,8 +131,70 @@ def test_source_that_an_earlier_scan_found_closed_stays_closed(stack: Stack) -> 
         scan(stack)
         clock.shift(60)
         group.allow(5432, EVERYONE)
-        assert "it was found earlier, and an author is not known" in follow_alert(stack)
+        assert "it was found at another time, and an author is not known" in follow_alert(stack)
     assert group.list_rules() == []
+
+
+@BOTH_TOOLS
+@pytest.mark.parametrize("is_history_corrupt", [False, True])
+def test_source_that_is_closed_after_the_alert_stays_closed(
+    stack: Stack, *, is_history_corrupt: bool
+) -> None:
+    group = Group(stack)
+    group.allow(5432, EVERYONE)
+    command = find_offer(stack)
+    group.revoke()
+    if is_history_corrupt:
+        s3 = stack.gate.harness.s3
+        (history,) = s3.list_objects_v2(Bucket="reports", Prefix="findings/")["Contents"]
+        s3.put_object(Bucket="reports", Key=history["Key"], Body=b"{}")
+    assert HALF in run_revert(stack, command)
+    assert group.list_rules() == []
+
+
+@BOTH_TOOLS
+@pytest.mark.parametrize("is_one_edit", [False, True])
+def test_revert_of_a_stack_puts_back_only_a_replaced_source(stack: Stack, *, is_one_edit: bool) -> None:
+    group = Group(stack)
+    group.revoke()
+    if not is_one_edit:
+        scan(stack)
+    group.allow(5432, EVERYONE)
+    if stack.tool == "cli":
+        options = ("--revert", "--yes", "--remove-undeclared", "--reports-bucket", "reports")
+        text = invoke_cli_without_capsys("drift", "Shop", "--source", stack.source, *options).out
+    else:
+        text = approve(stack, removals=True)
+    assert group.list_rules() == [(5432, OWN)] * is_one_edit
+    expected = "nobody removed it to contain an incident" if is_one_edit else "its removal may be containment"
+    assert expected in " ".join(text.split())
+
+
+@BOTH_TOOLS
+def test_drift_on_a_linked_resource_is_in_the_plan_and_in_the_outcome(stack: Stack) -> None:
+    gate, sqs = stack.gate, stack.gate.harness.sqs
+    redrive = {"deadLetterTargetArn": "arn:aws:sqs:us-east-1:123456789012:dead", "maxReceiveCount": 3}
+    dead = sqs.create_queue(QueueName="dead", Attributes={"DelaySeconds": "7"})["QueueUrl"]
+    sqs.set_queue_attributes(
+        QueueUrl=gate.queues["Orders"], Attributes={"RedrivePolicy": json.dumps(redrive)}
+    )
+    stack.declare("Dead", "SQS::Queue", dead, DelaySeconds=1)
+    stack.declare("Orders", "SQS::Queue", gate.queues["Orders"], VisibilityTimeout=30, RedrivePolicy=redrive)
+    stack.declare("Returns", "SQS::Queue", gate.queues["Returns"], VisibilityTimeout=30)
+    gate.drift()
+    stack.deploy()
+    scan(stack)
+    ids = {row["logicalId"]: row["id"] for row in stack.findings if row["kind"] == "modified"}
+    if stack.tool == "cli":
+        text = run_revert(
+            stack, ["drift", "Shop", "--source", stack.source, "--only", ids["Orders"], "--revert"]
+        )
+        plan, _, outcome = text.partition(ids["Dead"])
+    else:
+        plan, outcome = approve(stack, findings=[ids["Orders"]]), get_last_email(gate)[1]
+    assert "drift stays on a linked resource" in plan
+    assert "DelaySeconds" in outcome
+    assert "Returns" not in plan + outcome
 
 
 @BOTH_TOOLS

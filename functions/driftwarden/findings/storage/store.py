@@ -140,6 +140,18 @@ def load_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHis
     return locate_history(bucket, stack).load()
 
 
+def load_valid_history(bucket: ReportBucket, stack: StackId) -> FindingHistory:
+    """Load a history for a revert plan, to which an unusable one must not look empty.
+
+    Raises:
+        PublishError: s3:GetObject failed, or the object cannot be used.
+    """
+    stored = load_history(bucket, stack)
+    if stored.error:
+        raise PublishError(f"The record of earlier findings of {stack.name} {stored.error}.")
+    return stored.content
+
+
 def load_supported_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHistory]:
     """Load a history to show it to a person, to whom an outdated one must not look empty.
 

@@ -232,10 +232,12 @@ def _format_edits(changes: Iterable[SentChange], limit: int) -> list[str]:
 def build_remaining_entry(drift: RemainingDrift) -> dict[str, Any]:
     """Build the entry for a finding that is still open after a revert."""
     known = drift.model_dump(
-        mode="json", by_alias=True, include=RemainingDrift.model_fields.keys() - {"wording"}
+        mode="json", by_alias=True, include=RemainingDrift.model_fields.keys() - {"wording", "is_linked"}
     )
     fields = [shorten(line, MAX_TEXT_LENGTH) for line in known.pop("fields")]
     entry: dict[str, Any] = {name: shorten(text, MAX_TEXT_LENGTH) for name, text in known.items()}
+    if drift.is_linked:
+        entry["isLinked"] = True
     if drift.wording:
         entry["wording"] = dump_dataclass(
             drift.wording.map_texts(lambda text: shorten(text, MAX_TEXT_LENGTH))

@@ -179,7 +179,7 @@ def _render_remaining_drift(payload: dict[str, Any]) -> Iterator[str]:
     listed = [
         item
         for item in remaining
-        if item.logical_id in resources or item.severity.is_at_least(SeverityLevel.HIGH)
+        if item.logical_id in resources or item.is_linked or item.severity.is_at_least(SeverityLevel.HIGH)
     ]
     yield from render_remaining(listed)
     if others := len(remaining) - len(listed):

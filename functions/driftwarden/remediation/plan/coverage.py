@@ -1,12 +1,12 @@
 """Make a plan say what it adds to a request, and which drift it leaves.
 
 Not every coupling of two values is declared. A plan for findings therefore warns of all other drift on its
-resources, and not only of the partners that did not join.
+resources and on linked ones, and not only of the partners that did not join.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import filterfalse
 from typing import Final
 
@@ -22,12 +22,13 @@ from driftwarden.remediation.model.items import ItemKey
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind, ScopeWarning, sort_by_severity
 from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.plan.items import ItemBuilder
+from driftwarden.remediation.plan.links import find_linked_resources
 from driftwarden.remediation.plan.partners import (
-    NOT_WRITABLE,
-    REQUEST_REFUSED,
     CompletedRequest,
+    Exclusion,
     Partner,
     list_coupled,
+    list_unguarded_put_backs,
 )
 from driftwarden.remediation.plan.selection import PlanIndex
 from driftwarden.remediation.plan.step import build_refusal
@@ -37,12 +38,13 @@ from driftwarden.scan.stack import StackScanDetails
 
 _MAX_LISTED: Final = 10
 _MAX_NAME_LENGTH: Final = 255
+_CONTAINMENT_ADVICE: Final = ". Check that nobody removed it to contain an incident"
 _STAYS: Final = "other drift stays, so check that it works with the reverted values"
 _CHANGES_TOO: Final = "a value must change too, but does not become the expected one"
 
 
 def add_scope_warnings(plan: PlanContent, request: CompletedRequest, scan: StackScanDetails) -> PlanContent:
-    """Warn of the partners that stay, of those that joined, and of the other drift on the same resources.
+    """Warn of the partners that stay, of those that joined, and of drift on the same or linked resources.
 
     Args:
         plan: The final plan of the request.
@@ -59,7 +61,7 @@ def add_scope_warnings(plan: PlanContent, request: CompletedRequest, scan: Stack
     blocking = {
         p.finding.id: p.finding
         for p in request.partners
-        if p.exclusion == REQUEST_REFUSED and not index.undoes(p.finding)
+        if p.exclusion is Exclusion.REQUEST_REFUSED and not index.undoes(p.finding)
     }
     written = [finding for finding in request.findings if index.undoes(finding)]
     resources = {finding.logical_id for finding in written}
@@ -75,20 +77,29 @@ def add_scope_warnings(plan: PlanContent, request: CompletedRequest, scan: Stack
     warnings = (
         *_warn_of_partners(list(left.values()), scan, index),
         *_warn_of_added(request, index),
+        *_warn_of_put_backs(
+            item for item in list_unguarded_put_backs(plan, scan) if item in request.requested
+        ),
         *_warn(
             "the refused value may need another. Unless that is containment or a fix, revert it first",
             blocking.values(),
         ),
         *_warn(_CHANGES_TOO, filter(index.overwrites, others)),
         *_warn(_STAYS, filterfalse(index.overwrites, others)),
+        *_warn_of_linked(scan, index, named.union(finding.id for finding in others)),
     )
-    return _set_warnings(plan, warnings)
+    return _add_warnings(plan, warnings)
 
 
-def _set_warnings(plan: PlanContent, warnings: tuple[ScopeWarning, ...]) -> PlanContent:
+def add_put_back_warnings(plan: PlanContent, scan: StackScanDetails) -> PlanContent:
+    """Warn of each value that a stack's plan puts back without a concern, although it may be containment."""
+    return _add_warnings(plan, tuple(_warn_of_put_backs(list_unguarded_put_backs(plan, scan))))
+
+
+def _add_warnings(plan: PlanContent, warnings: tuple[ScopeWarning, ...]) -> PlanContent:
     if not warnings:
         return plan  # The plan id covers each field that is set.
-    return plan.model_copy(update={"scope_warnings": warnings})
+    return plan.model_copy(update={"scope_warnings": (*plan.scope_warnings, *warnings)})
 
 
 def _stays_open(finding: Finding, index: PlanIndex) -> bool:
@@ -107,8 +118,31 @@ def _warn_of_added(request: CompletedRequest, index: PlanIndex) -> Iterator[Scop
     for name, text in _warn("also reverted, because it seems to belong to the same edit", added):
         advice = ""
         if name in put_backs:
-            advice = ". Check that nobody removed it to contain an incident"
+            advice = _CONTAINMENT_ADVICE
         yield ScopeWarning(name, text + advice)
+
+
+def _warn_of_put_backs(findings: Iterable[Finding]) -> Iterator[ScopeWarning]:
+    for name, text in _warn("a removed value is put back", findings):
+        yield ScopeWarning(name, text + _CONTAINMENT_ADVICE)
+
+
+def _warn_of_linked(
+    scan: StackScanDetails, index: PlanIndex, named: Container[str] = ()
+) -> list[ScopeWarning]:
+    """Warn once of each finding that stays on a linked resource, unless its id is already `named`."""
+    reverted = {finding.logical_id for finding in scan.report.findings if index.undoes(finding)}
+    links = find_linked_resources(reverted, scan)
+    staying = [
+        finding
+        for finding in scan.report.findings
+        if finding.logical_id in links and finding.id not in named and _stays_open(finding, index)
+    ]
+    text = "drift stays on a linked resource, so check that it works with the reverted values"
+    return [
+        ScopeWarning(name, f"{text}: {_format_findings(members, name)}")
+        for name, members in sorted(group_by(staying, lambda finding: links[finding.logical_id]).items())
+    ]
 
 
 def _warn_of_partners(
@@ -117,13 +151,13 @@ def _warn_of_partners(
     """Warn of the partners that did not join. Each stays, unless AWS rejects it beside the reverted value."""
     warnings = list(_warn_of_halves((p for p in partners if not index.overwrites(p.finding)), scan, index))
     overwritten = [p for p in partners if index.overwrites(p.finding)]
-    for exclusion, members in group_by(overwritten, lambda p: p.exclusion or NOT_WRITABLE).items():
+    for reason, members in group_by(overwritten, lambda p: p.reason).items():
         findings = [partner.finding for partner in members]
-        if exclusion == NOT_WRITABLE:
+        if members[0].exclusion in (None, Exclusion.NOT_WRITABLE):
             drifted = [finding for finding in findings if not index.undoes(finding)]
             warnings += _warn(_CHANGES_TOO, drifted)
         else:
-            warnings += _warn(f"a value must change too, although {exclusion}", findings)
+            warnings += _warn(f"a value must change too, although {reason}", findings)
     return tuple(sorted(warnings))
 
 
@@ -131,20 +165,18 @@ def _warn_of_halves(
     partners: Iterable[Partner], scan: StackScanDetails, index: PlanIndex
 ) -> Iterator[ScopeWarning]:
     """These warnings have no command, because an id in a request lifts the guard for containment."""
-    groups = group_by(partners, lambda p: (p.requested.logical_id, p.is_coupled, p.exclusion or NOT_WRITABLE))
-    for (name, is_coupled, exclusion), members in groups.items():
+    groups = group_by(partners, lambda p: (p.requested.logical_id, p.is_coupled, p.reason))
+    for (name, is_coupled, reason), members in groups.items():
         findings = [partner.finding for partner in members]
         listed = _format_findings(findings, name)
         sentences = ["this may undo only half of an edit"]
         if is_coupled:
-            sentences.append(
-                f"The reverted value may not work with {listed}, which stays because {exclusion}"
-            )
+            sentences.append(f"The reverted value may not work with {listed}, which stays because {reason}")
         else:
             if emptied := _list_emptied(members[0].requested, scan, index):
                 sentences.append(f"The resource is left with no {' and no '.join(emptied)}")
             sentences.append(
-                f"What is removed may have replaced {listed}, which is not put back because {exclusion}"
+                f"What is removed may have replaced {listed}, which is not put back because {reason}"
             )
 
         if all(map(is_plain_weakening, findings)):
@@ -188,7 +220,7 @@ def _format_findings(findings: Iterable[Finding], logical_id: str) -> str:
 def add_unplanned_findings(plan: PlanContent, scan: StackScanDetails) -> PlanContent:
     """List each open finding of `scan` as not reverted, unless its stack's plan writes or refuses it.
 
-    One that is coupled with a written value also gets a warning.
+    One that is coupled with a written value, or is on a linked resource, also gets a warning.
     """
     index = PlanIndex(plan)
     refused = list(plan.refused)
@@ -212,15 +244,14 @@ def add_unplanned_findings(plan: PlanContent, scan: StackScanDetails) -> PlanCon
         reason = _explain_unplanned(findings)
         refused.append(build_refusal(resource, resource.physical_id, RefusalKind.LEFT_ALONE, reason, items))
     plan = plan.model_copy(update={"refused": sort_by_severity(refused)})
-    return _set_warnings(plan, _warn_of_partners(_list_unplanned_partners(scan, index), scan, index))
+    halves = _warn_of_partners(_list_unplanned_partners(scan, index), scan, index)
+    return _add_warnings(plan, (*halves, *_warn_of_linked(scan, index)))
 
 
 def _list_unplanned_partners(scan: StackScanDetails, index: PlanIndex) -> list[Partner]:
     staying = [finding for finding in scan.report.findings if _stays_open(finding, index)]
     partners = {
-        other.id: Partner(
-            finding=other, requested=written, is_coupled=True, exclusion="this plan leaves it out"
-        )
+        other.id: Partner(finding=other, requested=written, is_coupled=True, exclusion=Exclusion.LEFT_OUT)
         for written in filter(index.find_item, scan.report.findings)
         for other in list_coupled(written, staying, scan)
     }

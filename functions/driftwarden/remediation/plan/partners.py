@@ -7,17 +7,22 @@ only the first leaves no rule. The second is its partner. A partner is one of:
 2. A value that the resource's type couples with it, such as a table's capacity with its billing mode.
 3. A value that the same switch took away, such as the authorizer and the scopes of a route that was opened.
 
-A partner joins the request unless it may be containment or another person's change. The partners of a partner
-do not join. `coverage.py` words the result for the approver.
+A partner joins the request only if one scan found both values, or one known author wrote both. It never joins
+if it may be containment or another person's change. The partners of a partner do not join.
+
+A request for a stack has all values already. It leaves out a put-back that fails the same test.
+`coverage.py` words the result for the approver.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from enum import StrEnum
 from typing import Final, TypeAlias
 
 from driftwarden.compare.severity.concerns import ConcernKind
+from driftwarden.compare.severity.revert_concerns import may_be_containment
 from driftwarden.core.errors import PublishError
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Finding, SuppressionKind
@@ -25,8 +30,10 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.remediation.model.items import ItemKey, PlannedChange
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.plan.selection import PlanIndex, select_paths, select_resources
@@ -36,14 +43,32 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.stack import StackScanDetails
 
 Planner: TypeAlias = Callable[[StackScanDetails], PlanContent]
+HistoryLoader: TypeAlias = Callable[[], FindingHistory]
+"""Returns a stack's history. Scanners write it, so it can only exclude. Raises PublishError if unusable."""
 
-NOT_WRITABLE: Final = "this revert cannot write it"
-REQUEST_REFUSED: Final = "the requested value cannot be written"
 
-_FOUND_EARLIER: Final = "it was found earlier, and an author is not known"
-_SUPPRESSION_REASONS: Final = {
-    SuppressionKind.ACCEPTANCE: "it is accepted",
-    SuppressionKind.RULE: "an ignore rule covers it",
+class Exclusion(StrEnum):
+    """Why a partner does not join. Each value is a clause that follows "because"."""
+
+    ACCEPTED = "it is accepted"
+    IGNORED = "an ignore rule covers it"
+    DEPLOYED = "a deploy set its value"
+    UNKNOWN_ACCEPTANCES = "the accepted values could not be loaded, and it may be one of them"
+    MANAGED_POLICY = "a managed policy is attached again only on request"
+    NOT_REMOVED = "it was changed rather than removed"
+    UNUSABLE_HISTORY = "the finding history, which has its author, could not be read"
+    OTHER_AUTHOR = "it may have another author"
+    FOUND_APART = "it was found at another time, and an author is not known"
+    FIRST_SCAN = "both edits are older than the first scan, and an author is not known"
+    NOT_WRITABLE = "this revert cannot write it"
+    REQUEST_REFUSED = "the requested value cannot be written"
+    GUARDED = "its revert needs a review"
+    LEFT_OUT = "this plan leaves it out"
+
+
+_SUPPRESSION_EXCLUSIONS: Final = {
+    SuppressionKind.ACCEPTANCE: Exclusion.ACCEPTED,
+    SuppressionKind.RULE: Exclusion.IGNORED,
 }
 
 
@@ -53,13 +78,22 @@ class Partner:
 
     Attributes:
         is_coupled: The two values only work together. Otherwise, `requested` may have replaced this one.
-        exclusion: Why it does not join the request, as a clause that follows "because". Empty if it joins.
+        exclusion: Why it does not join the request. None if it joins.
+        guard: The safeguard or concern of its write, if that excludes it.
     """
 
     finding: Finding
     requested: Finding
     is_coupled: bool
-    exclusion: str = ""
+    exclusion: Exclusion | None = None
+    guard: str = ""
+
+    @property
+    def reason(self) -> str:
+        """Why it is not written, as a clause that follows "because"."""
+        if self.guard:
+            return f"{self.exclusion} ({self.guard})"
+        return str(self.exclusion or Exclusion.NOT_WRITABLE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +119,7 @@ def complete_request(
     requested: Sequence[Finding],
     scan: StackScanDetails,
     create_plan: Planner,
-    load_history: Callable[[], FindingHistory],
+    load_history: HistoryLoader,
 ) -> CompletedRequest:
     """Find the partners of the requested findings, and decide which of them join.
 
@@ -93,28 +127,72 @@ def complete_request(
         requested: Findings of `scan`.
         scan: A fresh scan of the whole stack, without a selection.
         create_plan: Plans the revert of a scan. No text of its dry runs is kept.
-        load_history: Returns the stack's history. Scanners write it, so it can only exclude a partner. If it
-            raises `PublishError`, none joins.
+        load_history: Called only if there is a partner.
     """
     partners = list(_iter_partners(requested, scan))
     if not partners:
         return CompletedRequest(requested)
 
     partners = _exclude(partners, lambda partner: _check_finding(partner, scan))
-    try:
-        history = load_history()
-    except PublishError:
-        partners = _exclude(
-            partners, lambda _: "the finding history, which has its author, could not be read"
-        )
-    else:
-        tracked = {history.get_id(finding): finding for finding in history.open_findings}
-        partners = _exclude(partners, lambda partner: _check_history(partner, tracked))
+    partners = _exclude_by_history(partners, load_history)
     return _check_writes(CompletedRequest(requested, partners), scan, create_plan)
 
 
-def _exclude(partners: Sequence[Partner], find_reason: Callable[[Partner], str]) -> list[Partner]:
-    return [replace(partner, exclusion=partner.exclusion or find_reason(partner)) for partner in partners]
+def list_unguarded_put_backs(plan: PlanContent, scan: StackScanDetails) -> list[Finding]:
+    """Return the removed values that may be containment, although their items have no concern.
+
+    For example, to put back a closed source allows nothing more while an intruder's rule admits everyone.
+    """
+    index = PlanIndex(plan)
+    put_backs = []
+    for finding in scan.report.findings:
+        item = index.find_item(finding)
+        is_unguarded = item and not (item.safeguard or item.concern)
+        if is_unguarded and finding.path and _is_removed(finding) and may_be_containment(finding):
+            put_backs.append(finding)
+    return put_backs
+
+
+def guard_separate_put_backs(
+    plan: PlanContent, scan: StackScanDetails, load_history: HistoryLoader
+) -> PlanContent:
+    """Give a safeguard to each put-back of a stack's plan that only looks replaced by another edit."""
+    findings = {ItemKey(item.logical_id, item.path): item for item in scan.report.findings}
+    unguarded = {
+        ItemKey(item.logical_id, item.path)
+        for item in list_unguarded_put_backs(plan, scan)
+        if not scan.settings.only.names(item.logical_id, item.path)
+    }
+    partners = [
+        Partner(finding=findings[key], requested=findings[removal], is_coupled=False)
+        for removal, put_backs in plan.put_backs.items()
+        for key in put_backs
+        if key in unguarded and removal in findings
+    ]
+    if not partners:
+        return plan
+
+    checked = _exclude_by_history(partners, load_history)
+    safeguards = {
+        key: f"its removal may be containment ({same[0].reason})"
+        for key, same in group_by(checked, lambda p: ItemKey(p.finding.logical_id, p.finding.path)).items()
+        if all(partner.exclusion for partner in same)
+    }
+    return plan.add_safeguards(safeguards)
+
+
+def _exclude(partners: Sequence[Partner], check: Callable[[Partner], Exclusion | None]) -> list[Partner]:
+    return [replace(partner, exclusion=partner.exclusion or check(partner)) for partner in partners]
+
+
+def _exclude_by_history(partners: Sequence[Partner], load_history: HistoryLoader) -> list[Partner]:
+    try:
+        history = load_history()
+    except PublishError:
+        return _exclude(partners, lambda _: Exclusion.UNUSABLE_HISTORY)
+    # A suppressed finding is here because its acceptance or rule can end before the next scan.
+    tracked = {history.get_id(finding): finding for finding in (*history.suppressed, *history.open_findings)}
+    return _exclude(partners, lambda partner: _check_history(partner, tracked))
 
 
 def _iter_partners(requested: Sequence[Finding], scan: StackScanDetails) -> Iterator[Partner]:
@@ -187,31 +265,36 @@ def _iter_couplings(
             yield [path], [other for other in group if other != path]
 
 
-def _check_finding(partner: Partner, scan: StackScanDetails) -> str:
+def _is_removed(finding: Finding) -> bool:
+    return finding.live in (ABSENT, [])
+
+
+def _check_finding(partner: Partner, scan: StackScanDetails) -> Exclusion | None:
     finding = partner.finding
     if finding.suppression:
-        return _SUPPRESSION_REASONS.get(finding.suppression.kind, "a deploy set its value")
+        return _SUPPRESSION_EXCLUSIONS.get(finding.suppression.kind, Exclusion.DEPLOYED)
     if scan.state.acceptances_error:
-        return "the accepted values could not be loaded, and it may be one of them"
+        return Exclusion.UNKNOWN_ACCEPTANCES
     if partner.is_coupled:
-        return ""
+        return None
     # A responder's detachment beside an intruder's attachment looks the same as a replacement.
     if finding.path[:1] == ("ManagedPolicyArns",):
-        return "a managed policy is attached again only on request"
-    if finding.live not in (ABSENT, []):
-        return "it was changed rather than removed"
-    return ""
+        return Exclusion.MANAGED_POLICY
+    if not _is_removed(finding):
+        return Exclusion.NOT_REMOVED
+    return None
 
 
-def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> str:
-    """Return why the history suggests two edits, or ""."""
+def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> Exclusion | None:
+    """Exclude a partner unless one known author wrote both values, or one scan found both."""
     own = tracked.get(partner.finding.id)
-    if own is None:
-        return ""
-
     requested = tracked.get(partner.requested.id)
-    if requested is None:
-        return _FOUND_EARLIER
+    if own is None and requested is None:
+        return None  # The planner's own scan is the first to find both.
+    if own is None or not has_redacted_value(own.live_hash, partner.finding):
+        return Exclusion.FOUND_APART
+    if requested is None or not has_redacted_value(requested.live_hash, partner.requested):
+        return Exclusion.FOUND_APART
 
     first = own.attribution.author
     second = requested.attribution.author
@@ -219,14 +302,26 @@ def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> s
         # An earlier writer counts where no write is known to have set the value.
         writers = (*(first.writers or first.identities), *(second.writers or second.identities))
         if len({writer.key for writer in writers}) > 1:
-            return "it may have another author"
-        if all(author.writers and not author.has_gaps for author in (first, second)):
-            return ""
-    # The requested finding can be as old as its partner, and have the value of a later edit.
-    is_value_older = own.timeline.found_at < requested.timeline.found_at
-    if is_value_older or own.timeline.first_seen < requested.timeline.first_seen:
-        return _FOUND_EARLIER
-    return ""
+            return Exclusion.OTHER_AUTHOR
+        if _is_known(first) and _is_known(second):
+            return None
+    return _check_times(own, requested)
+
+
+def _is_known(author: Author) -> bool:
+    """A write to another part of the resource may only be the one record that has arrived."""
+    return not author.has_gaps and any(writer.certainty != "resource only" for writer in author.writers)
+
+
+def _check_times(own: TrackedFinding, requested: TrackedFinding) -> Exclusion | None:
+    # The partner's value can be as new as the requested one, and continue an older edit.
+    is_older = own.timeline.first_seen < requested.timeline.first_seen
+    if is_older or own.timeline.found_at != requested.timeline.found_at:
+        return Exclusion.FOUND_APART
+    # A first scan finds all old drift at once. A partial one does not set `is_initial`.
+    if own.timeline.is_initial or own.attribution.edited_after is None:
+        return Exclusion.FIRST_SCAN
+    return None
 
 
 def _check_writes(
@@ -242,21 +337,24 @@ def _check_writes(
     # counts as drift is planned.
     settings = replace(scan.settings, strict=True, undeclared="drift")
     trial = PlanIndex(create_plan(replace(limited, settings=settings)))
-    checked = replace(request, partners=_exclude(request.partners, lambda item: _check_write(item, trial)))
+    checked = replace(request, partners=[_check_write(partner, trial) for partner in request.partners])
     if len(checked.added) == len(request.added):
         return checked
     # The remaining writes may have needed an excluded one.
     return _check_writes(checked, scan, create_plan)
 
 
-def _check_write(partner: Partner, trial: PlanIndex) -> str:
+def _check_write(partner: Partner, trial: PlanIndex) -> Partner:
+    """Return the partner, excluded if the trial plan refuses or guards its write."""
+    if partner.exclusion:
+        return partner
     item = trial.find_item(partner.finding)
     if item is None:
-        return NOT_WRITABLE
+        return replace(partner, exclusion=Exclusion.NOT_WRITABLE)
     if not trial.undoes(partner.requested):
-        return REQUEST_REFUSED
+        return replace(partner, exclusion=Exclusion.REQUEST_REFUSED)
     guard = item.safeguard or item.concern
     is_only_unknown = item.concern_kind is ConcernKind.UNKNOWN and not item.safeguard
     if not guard or (partner.is_coupled and is_only_unknown):
-        return ""
-    return f"its revert needs a review ({guard})"
+        return partner
+    return replace(partner, exclusion=Exclusion.GUARDED, guard=guard)

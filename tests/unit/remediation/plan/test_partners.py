@@ -11,23 +11,35 @@ import pytest
 from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.selector import ResourceSelector
 from driftwarden.findings.model.author import Author, AuthorState, Writer
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.scope import build_scope, limit_scan
 from driftwarden.remediation.model.plan import PlanContent, PlanScope
-from driftwarden.remediation.plan.coverage import add_scope_warnings, add_unplanned_findings
-from driftwarden.remediation.plan.partners import CompletedRequest, complete_request
+from driftwarden.remediation.plan.coverage import (
+    add_put_back_warnings,
+    add_scope_warnings,
+    add_unplanned_findings,
+)
+from driftwarden.remediation.plan.partners import (
+    CompletedRequest,
+    Exclusion,
+    complete_request,
+    guard_separate_put_backs,
+)
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.scan.stack import StackScanDetails
 from tests.support.notifications.builders import EARLIER, NOW, make_finding, make_history
 from tests.support.reverts.offline import plan_findings, scan
 from tests.support.scanners import make_record
+from tests.support.tables import table
 
 PORT = {"IpProtocol": "tcp", "FromPort": 5432, "ToPort": 5432}
 OWN, EVERYONE = "10.0.0.0/16", "0.0.0.0/0"
 POLICY = "arn:aws:iam::aws:policy/"
-OTHER_AUTHOR = "it may have another author"
-FOUND_EARLIER = "it was found earlier, and an author is not known"
+OTHER_AUTHOR, FOUND_APART = Exclusion.OTHER_AUTHOR, Exclusion.FOUND_APART
 WRAPPER = "AWS_LAMBDA_EXEC_WRAPPER"
 LAYER = "arn:aws:lambda:us-east-1:123456789012:layer:tracing:1"
 
@@ -46,12 +58,19 @@ def find(details: StackScanDetails, text: str) -> Finding:
     return finding
 
 
+def track(details: StackScanDetails, text: str, **fields: Any) -> TrackedFinding:
+    """Return a finding as the history has it after a scan that was not the first."""
+    finding = find(details, text)
+    defaults: dict[str, Any] = {"live_hash": identify_value(finding), "edited_after": EARLIER}
+    return make_finding(masked_id=finding.id, **defaults | fields)
+
+
 def complete(details: StackScanDetails, text: str, load_history: Any = make_history) -> CompletedRequest:
     return complete_request([find(details, text)], details, plan_stack, load_history)
 
 
 def list_exclusions(request: CompletedRequest) -> list[str]:
-    return [partner.exclusion for partner in request.partners]
+    return [partner.reason if partner.exclusion else "" for partner in request.partners]
 
 
 def list_warnings(details: StackScanDetails, text: str, load_history: Any = make_history) -> list[str]:
@@ -61,9 +80,11 @@ def list_warnings(details: StackScanDetails, text: str, load_history: Any = make
     return [warning.text for warning in plan.scope_warnings]
 
 
-def make_author(*keys: str, has_gaps: bool = False, is_earlier: bool = False) -> Author:
+def make_author(
+    *keys: str, has_gaps: bool = False, is_earlier: bool = False, certainty: Any = "exact"
+) -> Author:
     # A caller chooses its session name, so all have the same one.
-    writers = tuple(Writer(key=key, person="ann", is_earlier=is_earlier) for key in keys)
+    writers = tuple(Writer(key=key, person="ann", is_earlier=is_earlier, certainty=certainty) for key in keys)
     return Author(state=AuthorState.UNCONFIRMED, identities=writers, has_gaps=has_gaps)
 
 
@@ -74,10 +95,11 @@ def make_author(*keys: str, has_gaps: bool = False, is_earlier: bool = False) ->
         (make_author("eve"), make_author("ann"), False, OTHER_AUTHOR),
         (make_author("eve", "ann"), make_author("eve", "ann"), False, OTHER_AUTHOR),
         (make_author("eve", is_earlier=True), make_author("ann"), False, OTHER_AUTHOR),
-        (make_author("eve", is_earlier=True), make_author("eve"), True, FOUND_EARLIER),
-        (make_author("eve"), make_author("eve", has_gaps=True), True, FOUND_EARLIER),
-        (make_author(), make_author("ann"), True, FOUND_EARLIER),
-        (make_author("eve"), None, True, FOUND_EARLIER),
+        (make_author("eve", is_earlier=True), make_author("eve"), True, FOUND_APART),
+        (make_author("eve"), make_author("eve", has_gaps=True), True, FOUND_APART),
+        (make_author("eve"), make_author("eve", certainty="resource only"), True, FOUND_APART),
+        (make_author(), make_author("ann"), True, FOUND_APART),
+        (make_author("eve"), None, True, FOUND_APART),
         (None, None, False, ""),
     ],
 )
@@ -87,16 +109,91 @@ def test_history_separates_two_edits(
     details = scan_widened_rule()
     closed_at = EARLIER if is_closed_first else NOW
     history = make_history(
-        make_finding(masked_id=find(details, EVERYONE).id, author=opened_by, first_seen=NOW),
-        make_finding(masked_id=find(details, OWN).id, author=closed_by, first_seen=closed_at),
+        track(details, EVERYONE, author=opened_by, first_seen=NOW),
+        track(details, OWN, author=closed_by, first_seen=closed_at),
     )
     assert list_exclusions(complete(details, EVERYONE, lambda: history)) == [exclusion]
 
 
 def test_partner_is_older_than_a_finding_that_no_scanner_has_seen() -> None:
     details = scan_widened_rule()
-    history = make_history(make_finding(masked_id=find(details, OWN).id))
-    assert list_exclusions(complete(details, EVERYONE, lambda: history)) == [FOUND_EARLIER]
+    history = make_history(track(details, OWN))
+    assert list_exclusions(complete(details, EVERYONE, lambda: history)) == [FOUND_APART]
+
+
+EVE = make_author("eve")
+
+
+@table(
+    "opened, closed, exclusion",
+    {
+        "closed after the last scan": ({}, None, FOUND_APART),
+        "closed by a later scan": ({}, {"first_seen": NOW, "since": NOW}, FOUND_APART),
+        "continues an older edit": ({"first_seen": NOW, "since": NOW}, {"since": NOW}, FOUND_APART),
+        "partner changed after the last scan": (
+            {"author": EVE},
+            {"author": EVE, "live_hash": "0"},
+            FOUND_APART,
+        ),
+        "request changed after the last scan": (
+            {"author": EVE, "live_hash": "0"},
+            {"author": EVE},
+            FOUND_APART,
+        ),
+        "first scan": ({"is_initial": True}, {"is_initial": True}, Exclusion.FIRST_SCAN),
+        "first scan was partial": ({"edited_after": None}, {"edited_after": None}, Exclusion.FIRST_SCAN),
+        "first scan with one author": (
+            {"is_initial": True, "author": EVE},
+            {"is_initial": True, "author": EVE},
+            "",
+        ),
+    },
+)
+def test_partner_needs_evidence(
+    opened: dict[str, Any], closed: dict[str, Any] | None, exclusion: str
+) -> None:
+    details = scan_widened_rule()
+    tracked = [track(details, EVERYONE, **opened)]
+    if closed is not None:
+        tracked.append(track(details, OWN, **closed))
+    history = make_history(*tracked)
+    assert list_exclusions(complete(details, EVERYONE, lambda: history)) == [exclusion]
+
+    plan = limit_plan(guard_separate_put_backs(plan_stack(details), details, lambda: history), PlanScope())
+    assert any(OWN in item.path for _, item in plan.list_items()) == (not exclusion)
+    assert not exclusion or any(exclusion in entry.reason for entry in plan.refused)
+
+
+def test_value_whose_acceptance_has_just_ended_is_not_new() -> None:
+    details = scan_widened_rule()
+    history = make_history().model_copy(update={"suppressed": [track(details, OWN)]})
+    assert list_exclusions(complete(details, EVERYONE, lambda: history)) == [FOUND_APART]
+
+
+def test_put_back_that_is_selected_by_its_path_only_gets_a_warning() -> None:
+    details = scan_widened_rule()
+    only = ResourceSelector().with_findings(details.report.findings)
+    details = replace(details, settings=replace(details.settings, only=only))
+    plan = guard_separate_put_backs(plan_stack(details), details, Mock(side_effect=PublishError("down")))
+    (warning,) = add_put_back_warnings(plan, details).scope_warnings
+    assert warning.text.endswith(
+        f"{find(details, OWN).id}). Check that nobody removed it to contain an incident"
+    )
+
+
+def test_requested_put_back_that_a_wider_rule_covers_gets_a_warning() -> None:
+    assert any(
+        text.startswith("a removed value is put back") for text in list_warnings(scan_widened_rule(), OWN)
+    )
+
+
+def test_denial_is_put_back_without_evidence() -> None:
+    deny = {"Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]}
+    declared, live = ({"Policies": [{"PolicyName": name, "PolicyDocument": deny}]} for name in ("old", "new"))
+    details = scan_edit("IAM::Role", declared, live)
+    plan = plan_stack(details)
+    assert any(plan.put_backs.values())
+    assert guard_separate_put_backs(plan, details, Mock(side_effect=PublishError("down"))) == plan
 
 
 def test_nothing_joins_if_the_history_cannot_be_read() -> None:
@@ -191,10 +288,10 @@ def test_put_back_asks_for_a_check_for_containment() -> None:
 def test_partner_is_older_than_a_value_that_changed_again() -> None:
     details = scan_widened_rule()
     history = make_history(
-        make_finding(masked_id=find(details, EVERYONE).id, first_seen=EARLIER, since=NOW),
-        make_finding(masked_id=find(details, OWN).id, first_seen=EARLIER, since=EARLIER),
+        track(details, EVERYONE, first_seen=EARLIER, since=NOW),
+        track(details, OWN, first_seen=EARLIER, since=EARLIER),
     )
-    assert list_exclusions(complete(details, EVERYONE, lambda: history)) == [FOUND_EARLIER]
+    assert list_exclusions(complete(details, EVERYONE, lambda: history)) == [FOUND_APART]
 
 
 @pytest.mark.parametrize(
@@ -232,9 +329,9 @@ def test_plan_for_a_stack_warns_of_a_coupled_value_that_it_leaves_out() -> None:
 def test_excluded_partner_that_must_change_is_not_said_to_stay() -> None:
     declared, live = ({"EvaluationPeriods": count, "DatapointsToAlarm": count} for count in (2, 5))
     details = scan_edit("CloudWatch::Alarm", declared, live)
-    history = make_history(make_finding(masked_id=find(details, "Datapoints").id))
+    history = make_history(track(details, "Datapoints"))
     (warning,) = list_warnings(details, "EvaluationPeriods", lambda: history)
-    assert warning.startswith(f"a value must change too, although {FOUND_EARLIER}: DatapointsToAlarm")
+    assert warning.startswith(f"a value must change too, although {FOUND_APART}: DatapointsToAlarm")
 
 
 def test_overwritten_value_that_is_no_partner_is_not_said_to_stay() -> None:

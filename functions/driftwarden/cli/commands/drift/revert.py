@@ -25,13 +25,14 @@ from driftwarden.core.formatting.paths import format_path, matches_path
 from driftwarden.core.model import Outcome, PropertyPath, StackId, StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import load_history
+from driftwarden.findings.storage.store import load_valid_history
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.remediation.plan.coverage import add_scope_warnings
-from driftwarden.remediation.plan.partners import complete_request
+from driftwarden.remediation.plan.coverage import add_put_back_warnings, add_scope_warnings
+from driftwarden.remediation.plan.links import find_linked_resources
+from driftwarden.remediation.plan.partners import complete_request, guard_separate_put_backs
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.remediation.plan.selection import PlanIndex, select_paths, select_resources
 from driftwarden.remediation.text.names import format_stack, summarize_names
@@ -57,7 +58,9 @@ def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackS
     if ids := set(filter(is_finding_id, (*options.stacks, *options.only))):
         scanned, plan = _plan_findings(session, scanned, ids)
     else:
-        plan = plan_stack(scanned)
+        load_history = partial(_load_history, session, scanned.state.ref)
+        plan = guard_separate_put_backs(plan_stack(scanned), scanned, load_history)
+        plan = add_put_back_warnings(plan, scanned)
     scanned.confirm_current(session.store)
     settings = scanned.settings
     selected_paths = ResourceSelector(
@@ -117,14 +120,21 @@ def _plan_findings(
     )
     only = only.with_findings(completed.added)
     limited = select_paths(select_resources(whole, only), only)
-    return limited, add_scope_warnings(plan_stack(limited), completed, whole)
+    plan = add_scope_warnings(plan_stack(limited), completed, whole)
+
+    # The command ends with the report's open findings, so those of linked resources stay in it.
+    linked = find_linked_resources(only.paths.keys(), whole)
+    findings = tuple(
+        f for f in whole.report.findings if only.includes(f.logical_id) or f.logical_id in linked
+    )
+    return replace(limited, report=replace(limited.report, findings=findings)), plan
 
 
 def _load_history(session: CommandSession, ref: StackRef) -> FindingHistory:
     bucket = find_reports_bucket(session)
     if bucket is None:
         return FindingHistory.from_ref(ref)
-    return load_history(bucket, StackId.from_ref(ref, session.clients.account_id)).content
+    return load_valid_history(bucket, StackId.from_ref(ref, session.clients.account_id))
 
 
 def _record_reverted(report: StackReport, plan: PlanContent, results: Iterable[RevertResult]) -> None:

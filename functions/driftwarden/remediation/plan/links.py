@@ -1,0 +1,53 @@
+"""Find the drifted resources that are linked with reverted ones, because one names the other.
+
+An edit can span two resources. For example, a function joins a VPC, and its role gets the policy for that.
+
+An IAM policy also has the links of its roles, because the CDK declares a role's permissions that way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from functools import cache
+from typing import Final
+
+from driftwarden.core.grouping import group_by
+from driftwarden.core.policy_copies import DOCUMENT
+from driftwarden.scan.evaluate.mentions import StackNames
+from driftwarden.scan.stack import StackScanDetails
+
+_HOLDERS: Final = ("Groups", "GroupName", "Roles", "RoleName", "Users", "UserName")
+
+
+def find_linked_resources(reverted: Collection[str], scan: StackScanDetails) -> dict[str, str]:
+    """Map the logical id of each linked resource with an open finding to the first other reverted one."""
+    records = scan.state.records
+    context = scan.scanner.context
+    names = StackNames(records, context.region, context.account_id or "")
+    findings = group_by((f for f in scan.report.findings if not f.suppression), lambda f: f.logical_id)
+
+    @cache
+    def list_parts(name: str) -> set[str]:
+        """Return a resource and, for an IAM policy, the principals that have it."""
+        record = records[name]
+        if DOCUMENT not in record.properties:
+            return {name}
+        targets = [record.properties.get(key) for key in _HOLDERS]
+        return {name, *(target.logical_id for target in names.list_named(targets, record))}
+
+    @cache
+    def list_named(name: str) -> set[str]:
+        """Return a resource's parts, and what their declared or drifted values name."""
+        named = set(list_parts(name))
+        for part in list_parts(name):
+            record = records[part]
+            values = [record.properties, *(finding.live for finding in findings.get(part, ()))]
+            named.update(other.logical_id for other in names.list_named(values, record))
+        return named
+
+    links: dict[str, str] = {}
+    for name in sorted(records.keys() & reverted):
+        for other in sorted(records.keys() & findings.keys() - {name}):
+            if list_named(name) & list_parts(other) or list_named(other) & list_parts(name):
+                links.setdefault(other, name)
+    return links
