@@ -49,6 +49,7 @@ from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.fleet.report.rows import mark_not_scanned
 from driftwarden.fleet.report.unwatched import find_unwatched_accounts, find_unwatched_buckets
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
+from driftwarden.reports.storage.conditional import build_unreadable_error
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import log_error
@@ -71,7 +72,10 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
         PublishError: An S3 or SNS request failed. Alerts that were not sent stay due.
     """
     bucket = environment.bucket
-    inventory, _ = load_inventory(bucket, event.name)
+    inventory, corruption = load_inventory(bucket, event.name)
+    if inventory.listed_at is None and not corruption:
+        # Discovery has just stored it. Without it, every stack would seem to have left the fleet.
+        raise build_unreadable_error(bucket, build_fleet_key(event.name, "inventory.json"))
     now = datetime.now(UTC)
     key = build_fleet_key(event.name, "latest.json")
     members = {member.stack_id: member for member in inventory.members}

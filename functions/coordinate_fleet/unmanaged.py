@@ -154,8 +154,8 @@ class PlaceholderPlanner:
             try:
                 search, member = self._update_watchlist(due)
             except PublishError as error:
-                since = Watchlist().add_work(due.windows, due.retained).waiting_since
-                search = self._name_gap(due, since, log_error(error))
+                search = due.model_copy(update={"watchlist_error": log_error(error)})
+                member = self._build_member(stack, _NEEDS_SCAN)
 
         if marks := self._marks.get(stack):
             # Consecutive runs overlap. This run's scan reads whatever the due windows have.
@@ -175,6 +175,7 @@ class PlaceholderPlanner:
         search = self._searches.get(stack, first)
         update: dict[str, object] = {
             "retained": [*search.retained, *self._retained.get(stack, ())],
+            "watchlist_error": "",
         }
         if stack in self._marks or stack.account not in self._unlisted_accounts:
             update["gap"] = ""  # Otherwise this run cannot tell, and a later one would announce it again.
@@ -197,20 +198,30 @@ class PlaceholderPlanner:
                 update={"is_global_only": is_global_only}
             )
 
-        watchlist = locate_watchlist(self._bucket, stack).load().update(add_work).content
+        stored = locate_watchlist(self._bucket, stack)
+        # A member has a list, so one that seems to be missing may only be denied.
+        load = stored.load_or_create if stack in self._members else stored.load
+        watchlist = load().update(add_work).content
         search = due.model_copy(update={"windows": [], "retained": [], "omitted": watchlist.omitted})
         if watchlist.problem:
             search = self._name_gap(search, watchlist.waiting_since, watchlist.problem)
-        if watchlist.needs_scan(self._now):
-            return _Region(search, self._build_member(stack, _NEEDS_SCAN))
+        return _Region(search, self._find_member(stack, watchlist))
 
-        history = load_history(self._bucket, stack).content
+    def _find_member(self, stack: StackId, watchlist: Watchlist) -> FleetMember | None:
+        if watchlist.needs_scan(self._now):
+            return self._build_member(stack, _NEEDS_SCAN)
         previous = self._members.get(stack)
+        try:
+            history = load_history(self._bucket, stack).content
+        except PublishError as error:
+            log_error(error)
+            return previous
+
         if previous and is_before(history.updated_at, previous.due_since):  # The last scan left no result.
-            return _Region(search, self._build_member(stack, _NEEDS_SCAN))
-        if watchlist.resources or history.open_findings:
-            return _Region(search, self._build_member(stack, REVISION))
-        return _Region(search, None)
+            return self._build_member(stack, _NEEDS_SCAN)
+        if watchlist.resources or history.open_findings or history.failed_storage:
+            return self._build_member(stack, REVISION)
+        return None
 
     def _build_member(self, stack: StackId, revision: str) -> FleetMember:
         source = self._sources[stack.account]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Final
 
@@ -17,6 +17,7 @@ from driftwarden.core.errors import (
 from driftwarden.core.faults import ROLE_FAULT
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import SourceKind, StackRef, StackState
+from driftwarden.findings.health.storage import StorageErrors
 from driftwarden.findings.tracking.evidence import ScanInputs
 from driftwarden.fleet.discovery.owners import get_owner_from_tag
 from driftwarden.reports.builder import build_failure_report, build_scan_report
@@ -40,6 +41,7 @@ class Comparison:
         author_finder: None if the scan failed. It has the clients of the stack's account.
         rules: The rule file that the scan used, with its facts.
         nested_stacks: Those that the full scan of a listed stack found, even if it failed.
+        storage_errors: They are not redacted yet. The snapshot is saved later, and is not among them.
     """
 
     document: ScanReport
@@ -48,6 +50,7 @@ class Comparison:
     author_finder: AuthorFinder | None = None
     rules: RecordedRules = RecordedRules()  # noqa: RUF009 - immutable
     nested_stacks: tuple[StackRef, ...] = ()
+    storage_errors: StorageErrors = field(default_factory=dict)
 
 
 def describe_failure(context: ScanContext, error: Exception) -> Comparison:

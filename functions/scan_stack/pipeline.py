@@ -20,6 +20,7 @@ from driftwarden.core.model import StackRef, StackState, StateOrigin
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.core.unconfirmed import UnconfirmedRevert
+from driftwarden.findings.health.storage import INDEX, LOCK, Storage
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
@@ -92,15 +93,22 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore) -> Comparison:
 
     loaded = _load_stack(context)
     index_notices: list[Notice] = []
+    index_errors: dict[Storage, str] = {}
 
     def save_index(state: StackState) -> None:
-        index_notices.extend(_save_resource_index(context, state))
+        try:
+            index_notices.extend(_save_resource_index(context, state))
+            index_errors[INDEX] = ""
+        except PublishError as error:
+            logger.warning("%s", error)
+            index_errors[INDEX] = str(error)
 
     # A comparison that fails still has its nested stacks and notices.
     compare = partial(_compare_resources, context, loaded, snapshots, deadline, save_index)
     comparison = _catch_failure(context, compare)
     document = comparison.document.add_notices(index_notices)
-    return replace(comparison, document=document, nested_stacks=loaded.nested_stacks)
+    errors = {**comparison.storage_errors, **index_errors}
+    return replace(comparison, document=document, nested_stacks=loaded.nested_stacks, storage_errors=errors)
 
 
 def _catch_failure(context: ScanContext, compare: Callable[[], Comparison]) -> Comparison:
@@ -210,6 +218,7 @@ def _compare_resources(
         ),
         author_finder=_create_author_finder(event, event_history, snapshots, state),
         rules=rules,
+        storage_errors={LOCK: scan.lock_error},
     )
 
 
@@ -231,7 +240,11 @@ def _create_author_finder(
 
 
 def _save_resource_index(context: ScanContext, state: StackState) -> list[Notice]:
-    """Save the index first, so that an edit is either read by this scan or matched to its event."""
+    """Save the index first, so that an edit is either read by this scan or matched to its event.
+
+    Raises:
+        PublishError: The index could not be read or saved.
+    """
     if context.event.changes_queue is None or context.event.is_event_scan:
         return []
     # Imported lazily: most stacks are only scanned on a schedule.
@@ -241,11 +254,7 @@ def _save_resource_index(context: ScanContext, state: StackState) -> list[Notice
     )
 
     index = build_resource_index(state, account=context.stack.account, scanner=context.invocation.function)
-    try:
-        return list(save_resource_index(context.bucket, index))
-    except PublishError as error:
-        logger.warning("%s", error)
-        return []
+    return save_resource_index(context.bucket, index)
 
 
 def _open_store(context: ScanContext, clients: Clients) -> StackSource:

@@ -42,7 +42,7 @@ from scan_stack.partial import ScanSkipped, check_scan_needed, follows_revert, s
 from scan_stack.pipeline import compare_stack
 from scan_stack.response import ScanOutcome, build_response, combine_results
 from scan_stack.sinks import export_findings
-from scan_stack.storage import StoredScan, store_scan, store_snapshot
+from scan_stack.storage import StoredScan, record_storage_errors, store_scan, store_snapshot
 
 _TIMEOUT_ALERT_MARGIN: Final = timedelta(seconds=20)
 
@@ -98,7 +98,8 @@ def _scan_stack(context: ScanContext) -> ScanOutcome:
             children = [ref.name for ref in nested]
         stored = store_scan(context, comparison, children, unsaved)
         stored = export_findings(context, comparison, stored)
-        stored = store_snapshot(snapshots, stored)
+        snapshot_errors = store_snapshot(snapshots, stored.report.document)
+        stored = record_storage_errors(stored, snapshots, {**comparison.storage_errors, **snapshot_errors})
         alerts = send_alerts(context, stored, comparison.rules)
         unsaved = _collect_unsaved(unsaved, stored, alerts)
         document = stored.report.document

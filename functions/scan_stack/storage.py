@@ -8,7 +8,7 @@ from functools import partial
 from typing import TypeVar
 
 from driftwarden.core.errors import PublishError
-from driftwarden.findings.health.snapshots import track_snapshot_use
+from driftwarden.findings.health.storage import SNAPSHOT, StorageErrors, track_storage
 from driftwarden.findings.lifecycle import apply_scan, restore_findings
 from driftwarden.findings.log.outbox import queue_events
 from driftwarden.findings.model.history import FindingHistory
@@ -96,10 +96,8 @@ def store_scan(
     return StoredScan(history=history, report=report, unreported_errors=tuple(errors), page_error=page_error)
 
 
-def store_snapshot(snapshots: SnapshotStore, scan: StoredScan) -> StoredScan:
-    """Save the snapshot, and record in the history whether a full scan could use it."""
-    document = scan.report.document
-    error = snapshots.problem
+def store_snapshot(snapshots: SnapshotStore, document: ScanReport) -> StorageErrors:
+    """Save the snapshot, and return why the scan could not use it. The result is empty if it cannot tell."""
     is_saved = False
     if not (document.error or document.destroyed):
         try:
@@ -107,17 +105,29 @@ def store_snapshot(snapshots: SnapshotStore, scan: StoredScan) -> StoredScan:
                 snapshots.save_new_key()
             else:
                 is_saved = snapshots.save(is_partial=document.is_partial)
-        except PublishError as failure:
-            error = log_error(failure)
+        except PublishError as error:
+            return {SNAPSHOT: log_error(error)}
+    if is_saved or snapshots.error:
+        return {SNAPSHOT: snapshots.error}
+    if document.is_partial and snapshots.is_missing:
+        # A fleet then starts a full scan, which learns whether the snapshot exists by trying to create it.
+        return {SNAPSHOT: "The snapshot is missing or unreadable."}
+    return {}
 
-    is_conclusive = error or is_saved or document.destroyed
-    if document.is_partial or scan.has_unsaved_findings or not is_conclusive:
+
+def record_storage_errors(scan: StoredScan, snapshots: SnapshotStore, errors: StorageErrors) -> StoredScan:
+    """Record in the history which stored objects the scan could use."""
+    if scan.has_unsaved_findings:
         return scan
-    track = partial(track_snapshot_use, document=document, error=redactor.sanitize_text(error))
+    redacted = {storage: redactor.sanitize_text(error) for storage, error in errors.items()}
+
+    def update(history: FindingHistory) -> FindingHistory:
+        return track_storage(snapshots.check_hashes(history), scan.report.document, redacted)
+
     try:
-        return replace(scan, history=scan.history.update(track))
-    except PublishError as failure:
-        return replace(scan, unreported_errors=(*scan.unreported_errors, log_error(failure)))
+        return replace(scan, history=scan.history.update(update))
+    except PublishError as error:
+        return replace(scan, unreported_errors=(*scan.unreported_errors, log_error(error)))
 
 
 def _prepare_history_update(

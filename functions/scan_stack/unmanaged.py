@@ -8,8 +8,11 @@ from dataclasses import replace
 from functools import partial
 
 from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import PublishError
+from driftwarden.core.faults import Fault
 from driftwarden.core.findings import StackReport
 from driftwarden.core.rules.ignore_rules import RuleUsage
+from driftwarden.findings.health.storage import WATCHLIST
 from driftwarden.findings.storage.store import StoredFacts, load_history
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.scan.cloudtrail.event_history import EventHistory
@@ -17,7 +20,7 @@ from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
 from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import scan_stacks
+from driftwarden.scan.stack import build_unreadable_report, scan_stacks
 from driftwarden.state.control import open_control_store
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
 from driftwarden.unmanaged import rating
@@ -25,7 +28,7 @@ from driftwarden.unmanaged.authors import UnmanagedAuthorFinder
 from driftwarden.unmanaged.intake import admit_resources, restore_resources
 from driftwarden.unmanaged.ownership import OwnerSearch
 from driftwarden.unmanaged.watchlist import Watchlist, locate_watchlist
-from runtime.function import redactor
+from runtime.function import log_error, redactor
 from runtime.inventory_cache import load_cached_inventory
 from scan_stack.comparison import Comparison, build_report, get_owner
 from scan_stack.context import ScanContext
@@ -39,7 +42,7 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
     """Update the region's watchlist, and rate its resources. `deadline` is a `time.monotonic` value.
 
     Raises:
-        PublishError: The watchlist could not be read or saved.
+        PublishError: The history could not be read.
         ConfigurationError: The role does not work.
     """
     event = context.event
@@ -54,7 +57,10 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
 
     # 1. Decide which resources belong to no stack. A partial scan only reads the known ones again.
     history = load_history(bucket, context.stack).content
-    stored = locate_watchlist(bucket, context.stack).load()
+    try:
+        stored = locate_watchlist(bucket, context.stack).load_or_create()
+    except PublishError as error:
+        return _describe_unreadable(context, log_error(error))
     watchlist = restore_resources(stored.content, history)
     owners = OwnerSearch(
         access=ReadAccess(region=event.region, clients=clients, rate_limiter=rate_limiter),
@@ -94,7 +100,7 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
     # 3. Drop those that are gone, imported or too many.
     surplus = rating.list_surplus(resources, report)
     departures = rating.find_departures(report, owners.owners, surplus, stored.content.resources)
-    _save_watchlist(stored, _record_scan(watchlist, report, departures, len(surplus)))
+    save_error = _save_watchlist(stored, _record_scan(watchlist, report, departures, len(surplus)))
     if watchlist.problem:
         report = replace(report, warnings=(*report.warnings, watchlist.problem))
     document = build_report(context, _omit_resources(acknowledge_withheld_reads(report), departures))
@@ -110,7 +116,24 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
         inputs=replace(build_inputs(context, state, rules), used_rules=usage.list_used(), proved_ends=ends),
         author_finder=authors,
         rules=rules,
+        storage_errors={WATCHLIST: save_error or _load_run_error(context)},
     )
+
+
+def _describe_unreadable(context: ScanContext, error: str) -> Comparison:
+    """Return a scan that leaves all findings as they are. Only the list says which values may be secret."""
+    # With this fault, the incomplete scan gets no alert beside that of the problem.
+    report = build_unreadable_report(context.stack.ref, error, redactor, Fault(WATCHLIST.fault))
+    return Comparison(document=build_report(context, report), owner=None, storage_errors={WATCHLIST: error})
+
+
+def _load_run_error(context: ScanContext) -> str:
+    """Return why the fleet's last run could not update the list, or "". It has another role."""
+    try:
+        searches = load_cached_inventory(context.bucket, context.event.fleet).creation_searches
+    except PublishError as error:
+        return log_error(error)
+    return next((search.watchlist_error for search in searches if search.stack_id == context.stack), "")
 
 
 def _record_scan(
@@ -127,8 +150,8 @@ def _record_scan(
     return watchlist.model_copy(update={"resources": resources, "omitted": omitted})
 
 
-def _save_watchlist(stored: StoredFacts[Watchlist], scanned: Watchlist) -> None:
-    """Save the scan's list, with whatever a run has added since the scan loaded it."""
+def _save_watchlist(stored: StoredFacts[Watchlist], scanned: Watchlist) -> str:
+    """Save the scan's list, with whatever a run has added since the scan loaded it. Return any error."""
     loaded = stored.content
 
     def merge(current: Watchlist) -> Watchlist:
@@ -137,7 +160,11 @@ def _save_watchlist(stored: StoredFacts[Watchlist], scanned: Watchlist) -> None:
         notices = [notice for notice in current.pending_notices if notice not in loaded.pending_notices]
         return scanned.add_work(windows, retained).model_copy(update={"pending_notices": notices})
 
-    stored.update(merge)
+    try:
+        stored.update(merge)
+    except PublishError as error:
+        return log_error(error)
+    return ""
 
 
 def _omit_resources(report: StackReport, names: Collection[str]) -> StackReport:

@@ -22,4 +22,3 @@ class Fault:
 
 
 ROLE_FAULT: Final = Fault("the role cannot be assumed")
-SNAPSHOT_FAULT: Final = Fault("snapshots cannot be used")

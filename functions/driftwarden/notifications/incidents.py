@@ -51,7 +51,7 @@ def split_repeated_messages(
             has_lost_incident = loaded.includes(update) and index.is_incident_missing(update)
             if is_retry or has_lost_incident:
                 repeated.setdefault(update.sent_alert.incident, []).append(replace(update, change="new"))
-        elif name := index.find_by_value(update):
+        elif name := update.sent_alert.incident or index.find_by_value(update):
             repeated.setdefault(name, []).append(update)
         else:
             others.append(update)

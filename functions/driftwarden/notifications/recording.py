@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime
 from typing import TypeVar
 
 from driftwarden.findings.model.facts import Facts, Problem
@@ -32,7 +33,7 @@ def record_updates(
     """
     last_alerts = {route: dict(get_sent_alerts(facts.sent, route)) for route in Route}
     # An older revision replaces a newer one: its message may have arrived last, so the newer is repeated.
-    for update, grouping in sorted(sent, key=_get_revision):
+    for update, grouping in sorted(sent, key=_get_order):
         alerts = last_alerts[update.route]
         alert = replace(update.sent_alert, grouping=grouping)
         if not _is_same_outage(alerts.get(update.id), alert):
@@ -80,9 +81,10 @@ def _index_finished(sent: Sequence[tuple[Update, str]], unsent_ids: Collection[s
     return finished
 
 
-def _get_revision(entry: tuple[Update, str]) -> int:
+def _get_order(entry: tuple[Update, str]) -> tuple[int, datetime]:
+    """A revision has a later alert if its finding's id has changed."""
     update, _ = entry
-    return update.sent_alert.revision
+    return update.sent_alert.revision, update.sent_alert.at
 
 
 def _is_end_delivered(problem: Problem, finished: Mapping[str, int]) -> bool:

@@ -22,6 +22,7 @@ from typing import Final, TypeAlias
 from driftwarden.aws.clients import Clients
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateConflict, StateError
+from driftwarden.core.faults import Fault
 from driftwarden.core.findings import NO_FINDINGS_POLICY, ResourceResult, StackReport
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, SourceKind, StackRef, StackState
@@ -65,13 +66,17 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackScanDetails:
-    """A stack's redacted report, with the scan result of each resource. The results contain secrets."""
+    """A stack's redacted report, with the scan result of each resource. The results contain secrets.
+
+    `lock_error` says why it is unknown whether cdkd was deploying the stack.
+    """
 
     scanner: ResourceScanner
     settings: ScanSettings
     results: tuple[ResourceScanResult, ...]
     report: StackReport
     is_masked_for_deploy: bool = False
+    lock_error: str = ""
 
     @property
     def state(self) -> StackState:
@@ -229,7 +234,7 @@ class BatchScan:
                 stack.newest = state or stack.scanner.state
             elif state:
                 deployed.append((stack, state))
-            elif self._source.kind is SourceKind.CDKD and stack.lock.is_unknown:
+            elif self._source.kind is SourceKind.CDKD and stack.lock.error:
                 stack.newest = stack.scanner.state
         return deployed
 
@@ -297,7 +302,9 @@ def scan_stacks(
     return scan.build_details()
 
 
-def build_unreadable_report(ref: StackRef, reason: str, redactor: Redactor) -> StackReport:
+def build_unreadable_report(
+    ref: StackRef, reason: str, redactor: Redactor, fault: Fault | None = None
+) -> StackReport:
     """Return a report that lists a stack as not compared, so that no output format shows it as clean."""
     resource = ResourceResult(
         logical_id="(state record)",
@@ -305,6 +312,7 @@ def build_unreadable_report(ref: StackRef, reason: str, redactor: Redactor) -> S
         outcome=Outcome.NOT_COMPARED,
         cause=NotComparedCause.UNREADABLE_MAP,
         reason=reason,
+        fault=fault,
     )
     return StackReport(ref=ref, resources=(redactor.redact_resource(resource),), policy=NO_FINDINGS_POLICY)
 
@@ -483,7 +491,7 @@ def _mask_stack(stack: _ComparedStack, scan: StackScanDetails) -> StackScanDetai
 
     results = list(scan.results)
     if stack.newest:
-        scan = replace(scan, is_masked_for_deploy=True)
+        scan = replace(scan, is_masked_for_deploy=True, lock_error=stack.lock.error)
         results = [restrict_to_public_texts(result, scan.state) for result in results]
     results = [rebuild_findings(result, scan.scanner) for result in results]
 
@@ -495,7 +503,7 @@ def _mask_stack(stack: _ComparedStack, scan: StackScanDetails) -> StackScanDetai
     resources |= {name: redactor.redact_resource(result.resource) for name, result in by_name.items()}
     warnings = [mask_quoted_paths(text, report.findings, findings) for text in report.warnings]
     if findings != report.findings:
-        warning = _UNKNOWN_LOCK_WARNING if stack.lock.is_unknown else _MASKED_WARNING
+        warning = _UNKNOWN_LOCK_WARNING if stack.lock.error else _MASKED_WARNING
         warnings.append(warning)
     report = replace(report, findings=findings, resources=tuple(resources.values()), warnings=tuple(warnings))
     return replace(scan, results=tuple(results), report=redactor.redact_report(report))

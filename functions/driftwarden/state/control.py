@@ -138,16 +138,17 @@ class ControlStore:
         return RuleFile(problem=(problem,), is_lost=True)
 
     def get_lock_status(self, ref: StackRef) -> LockStatus:
-        """Read the stack's lock. The status is empty if the lock is missing, expired or denied."""
+        """Read the stack's lock. The status is empty if the lock is missing or expired, or may be missing."""
         if not self.has_bucket:
             return LockStatus()
         key = self._keys.build_lock_key(ref)
         try:
             lock = read_lock(self.bucket, key)
-        except StateBucketError:
-            return LockStatus()  # Without s3:ListBucket, S3 also denies the read of a missing lock.
-        except StateError:
-            return LockStatus(is_unknown=True)
+        except StateError as error:
+            # Without s3:ListBucket, S3 also denies the read of a missing lock.
+            if isinstance(error, StateBucketError) and not self._is_cdkd_lock_listed(key):
+                return LockStatus()
+            return LockStatus(error=str(error))
 
         if lock and lock.body is None:
             # The finding history recognizes this notice by its text. Other words would alert it again.
@@ -164,6 +165,12 @@ class ControlStore:
             is_own = lock.body.operation in tuple(LockOperation)
             return LockStatus(activity=f"the stack is locked for {operation}", is_own=is_own, details=details)
         return LockStatus(activity="the stack is locked", details=details)
+
+    def _is_cdkd_lock_listed(self, key: str) -> bool:
+        """No deploy takes a lock in the control bucket, so a scan need not know of one there."""
+        with suppress(StateError):
+            return self.kind is SourceKind.CDKD and key in self.bucket.list_etags(key)
+        return False
 
     def lock(self, ref: StackRef, operation: LockOperation, plan_id: str = "") -> StackLock:
         """Return a context manager that acquires the stack's lock on entry."""

@@ -73,13 +73,14 @@ class LockStatus:
     """Describes a held lock (`activity`, as in "the stack is locked for deploy") or a corrupt one.
 
     `is_own` is set if Driftwarden holds the lock, for an accept or a revert. `details` is the result of
-    `describe_held_lock`, if the lock is an object in S3. `is_unknown` is set if S3 failed to answer.
+    `describe_held_lock`, if the lock is an object in S3. `error` says why it is unknown whether the lock
+    is held.
     """
 
     activity: str = ""
     problem: str = ""
     is_own: bool = False
-    is_unknown: bool = False
+    error: str = ""
     details: str = field(default="", compare=False)
 
     @property

@@ -162,4 +162,6 @@ def _replaces(created: UnmanagedResource, known: UnmanagedResource | None) -> bo
     """Return whether a creation made another resource than the known one of that name."""
     if known is None:
         return True
+    if known.creator is None and not known.former_stack:
+        return True  # `restore_resources` has only guessed when it was created.
     return created.since > known.since and not CREATED_TYPES[created.type].is_idempotent

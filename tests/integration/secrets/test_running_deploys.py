@@ -159,9 +159,10 @@ def test_expired_or_own_lock_masks_nothing(shop: Shop, change: dict[str, Any]) -
     assert "maintenance" in str(shop.findings)
 
 
-def test_failed_read_of_the_lock_shows_no_new_text(shop: Shop) -> None:
+@pytest.mark.parametrize("error", ["InternalError", "AccessDenied"])
+def test_failed_read_of_the_lock_shows_no_new_text(shop: Shop, error: str) -> None:
     shop.lock()
-    shop.lock_error = "InternalError"
+    shop.lock_error = error
     shop.edit({"MODE": SECRET})
 
     shop.count_alerts()
@@ -180,6 +181,54 @@ def test_edit_that_a_failed_read_of_the_lock_masked_alerts_once(shop: Shop) -> N
 
     assert shop.count_alerts() == 0
     assert "maintenance" in str(shop.findings)
+
+
+def test_denied_lock_is_a_problem_only_while_it_exists(shop: Shop) -> None:
+    shop.lock_error = "AccessDenied"
+    assert [shop.count_alerts() for _ in range(3)] == [0, 0, 0]
+
+    shop.lock()
+    assert [shop.count_alerts() for _ in range(2)] == [0, 1]
+    (problem,) = json.loads(shop.messages[0]["sqs"])["problems"]
+    assert f"s3://state/{LOCK} was denied" in problem["message"]
+
+    shop.lock_error = ""
+    assert [alert["change"] for alert in shop.scan()] == ["resolved"]
+
+
+@pytest.mark.parametrize("only", ["", "Role"], ids=["full scan", "event scan"])
+@pytest.mark.parametrize("is_locked", [True, False], ids=["deploy", "unreadable lock"])
+def test_alert_is_repeated_with_its_new_id_in_the_same_incident(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch, only: str, *, is_locked: bool
+) -> None:
+    name = "route53-debug"
+    monkeypatch.setattr("tests.support.memory.memory_aws.INLINE", ("Own", name))
+    shop.is_scheduled = True
+    shop.live[name] = 2
+    if is_locked:
+        shop.lock()
+    else:
+        shop.lock_error = "InternalError"
+    (masked,) = shop.scan(urgentTopicArn=URGENT_TOPIC)
+    assert name not in shop.outputs
+    shop.unlock()
+    shop.lock_error = ""
+    clock.advance(timedelta(hours=1))
+
+    (repeated,) = shop.scan(only=only, urgentTopicArn=URGENT_TOPIC)
+
+    finding_id = repeated["leadingFinding"]
+    assert repeated["severity"] == "critical"
+    assert f"{masked['leadingFinding']} is no longer valid" in " ".join(shop.messages[0]["email"].split())
+    assert name in invoke_cli_without_capsys("status", finding_id).output
+    assert shop.pager.counts == (1, 1)
+    assert finding_id in str(shop.pager.incidents)
+    pages = len(shop.pager.requests)
+    assert (shop.count_alerts(), len(shop.pager.requests)) == (0, pages)
+
+    shop.live[name] = 0
+    shop.count_alerts()
+    assert shop.pager.counts == (1, 0)
 
 
 def test_known_finding_keeps_its_id_and_value(shop: Shop) -> None:
@@ -281,7 +330,7 @@ def test_acceptance_matches_a_value_that_the_newest_state_marks(shop: Shop) -> N
 
 @pytest.mark.parametrize("key", ["MODE", "build7x9k2"])
 @pytest.mark.parametrize("earlier", ["no scan", "no finding", "another value"])
-def test_critical_edit_alerts_once(unscanned: Shop, earlier: str, key: str) -> None:
+def test_critical_edit_alerts_once_for_each_id(unscanned: Shop, earlier: str, key: str) -> None:
     shop = unscanned
     shop.objects[IGNORE_FILE] = CRITICAL_VARIABLES
     if earlier == "another value":
@@ -291,15 +340,18 @@ def test_critical_edit_alerts_once(unscanned: Shop, earlier: str, key: str) -> N
     shop.lock()
     shop.edit({key: "maintenance"})
     assert shop.count_alerts() >= 1
-    pages = len(shop.pager.requests)
+    pages, incidents = len(shop.pager.requests), list(shop.pager.opened)
 
     assert shop.count_alerts() == 0
     assert "maintenance" not in shop.outputs
     shop.deploy(Queue=60)
     shop.unlock()
 
-    assert [shop.count_alerts(), shop.count_alerts()] == [0, 0]
-    assert len(shop.pager.requests) == pages
+    # The deploy masks such a key unless an earlier scan has stored it. The finding then gets another id.
+    repeats = int(key == "build7x9k2" and earlier != "another value")
+    assert [shop.count_alerts(), shop.count_alerts()] == [repeats, 0]
+    assert len(shop.pager.requests) == pages + repeats
+    assert shop.pager.opened == incidents
     assert shop.pager.incidents
     assert len(shop.findings) == 1
     assert b"maintenance" in shop.objects[HISTORY]

@@ -243,10 +243,9 @@ def test_cdkd_deploy_that_started_later_delays_no_alert(
     assert fleet.levels.keys() == listed
 
 
-@pytest.mark.parametrize("fault", ["LookupEvents", "PutObject unmanaged/"])
-def test_failure_is_retried_and_named_after_a_day(fleet: CreationFleet, fault: str) -> None:
+def test_failure_is_retried_and_named_after_a_day(fleet: CreationFleet) -> None:
     fleet.create_admin_user("backup")
-    fleet.account.fault = fault
+    fleet.account.fault = "LookupEvents"
     assert fleet.run_hours(3) == []
     fleet.wait(21)
     (notice,) = fleet.run_hours(3)

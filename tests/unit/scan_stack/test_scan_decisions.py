@@ -276,5 +276,5 @@ def test_response(fields: Any, history: Any, outcome: Any, expected: dict[str, A
 )
 def test_snapshot_is_saved_only_with_final_values(fields: Any, saves: Any) -> None:
     snapshots = Mock()
-    store_snapshot(snapshots, Mock(report=Mock(document=make_scan(**fields)), has_unsaved_findings=True))
+    store_snapshot(snapshots, make_scan(**fields))
     assert [call.kwargs for call in snapshots.save.call_args_list] == saves

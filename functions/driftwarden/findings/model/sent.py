@@ -26,6 +26,7 @@ class SentAlert:
         pending_revisions: Those that had an alert while their author was pending.
         grouping: Why it had no message of its own, such as `cause` or `inventory`; or "".
         incident: The name of the incident that an urgent message opened.
+        masked_id: The `TrackedFinding.masked_id` that it showed.
     """
 
     revision: int
@@ -36,6 +37,7 @@ class SentAlert:
     pending_revisions: tuple[int, ...] = ()
     grouping: str = ""
     incident: str = ""
+    masked_id: str = ""
 
     @property
     def is_open(self) -> bool:
@@ -46,6 +48,10 @@ class SentAlert:
     def awaits_end(self) -> bool:
         """Whether the finding is open, and has had an alert since it opened."""
         return self.is_open and not self.is_digest_only
+
+    def has_outdated_id(self, masked_id: str) -> bool:
+        """Return whether it showed an id of a masked path, and that is not the finding's `masked_id` now."""
+        return self.awaits_end and self.masked_id not in ("", masked_id)
 
     def as_ended(self) -> Self:
         """Return the alert as one that needs no reminder, and no message about an end."""

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, Literal
 
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import EPOCH
 from driftwarden.core.json_model import LenientModel, OptionalTime, Time
@@ -140,15 +141,25 @@ def release_lease(
     """
     key = build_lease_key(stack)
     try:
-        if unsaved.notices or unsaved.findings or unsaved.sent.incidents:
+        has_updates = unsaved.notices or unsaved.findings or unsaved.sent.incidents
+        if has_updates or not _delete_if_allowed(bucket, key, lease.etag):
             expired = _build_expired_lease(unsaved)
             put_if_unchanged(bucket, key, expired.to_json_bytes(), lease.etag)
-        else:
-            delete_if_unchanged(bucket, key, lease.etag)
     except PublishError as error:
         raise PublishError(
             f"Could not release the scan lease. Scans of this stack are skipped until it expires. {error}"
         ) from error
+
+
+def _delete_if_allowed(bucket: ReportBucket, key: str, etag: str) -> bool:
+    """Return False if s3:DeleteObject is denied, which would otherwise delay the scan after each scan."""
+    try:
+        delete_if_unchanged(bucket, key, etag)
+    except PublishError as error:
+        if get_error_code(error.__cause__) in ACCESS_DENIED_CODES:
+            return False
+        raise
+    return True
 
 
 def _build_expired_lease(unsaved: UnsavedUpdates) -> _StoredLease:

@@ -11,7 +11,7 @@ from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.facts import AccountFacts, Facts
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.reports.storage.conditional import put_if_unchanged
+from driftwarden.reports.storage.conditional import build_unreadable_error, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_account_key, build_corrupt_prefix, build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -48,6 +48,22 @@ class StoredFacts(Generic[F]):
     def load(self) -> StoredFacts[F]:
         """Read the object. Raises `PublishError` if s3:GetObject fails."""
         return self._parse(*self.bucket.get(self.key) or (None, None))
+
+    def load_or_create(self) -> StoredFacts[F]:
+        """Like `load`, but create a missing object, which shows whether its read was only denied.
+
+        Raises:
+            PublishError: An S3 request failed, or the object exists and may not be read.
+        """
+        stored = self.load()
+        if stored.etag:
+            return stored
+        if etag := put_if_unchanged(self.bucket, self.key, self.empty.to_json_bytes(), None):
+            return replace(stored, etag=etag)
+        stored = self.load()  # Another writer may have just created it.
+        if stored.etag is None:
+            raise build_unreadable_error(self.bucket, self.key)
+        return stored
 
     def refresh(self) -> StoredFacts[F]:
         """Like `load`, but parse the object only if it has changed since these facts were loaded."""

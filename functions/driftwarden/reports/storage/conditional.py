@@ -47,6 +47,24 @@ def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | No
         retries -= 1
 
 
+def create_object(bucket: ReportBucket, key: str, body: bytes) -> None:
+    """Write an object that seemed to be missing. A denied read looks the same, so it may exist.
+
+    Raises:
+        PublishError: The object exists, or s3:PutObject failed.
+    """
+    if not put_if_unchanged(bucket, key, body, None):
+        raise build_unreadable_error(bucket, key)
+
+
+def build_unreadable_error(bucket: ReportBucket, key: str) -> PublishError:
+    """Return the error for an object that seemed to be missing, but is known to exist."""
+    return PublishError(
+        f"s3://{bucket.name}/{key} exists, but could not be read. "
+        "Check that the role has s3:GetObject on it, and kms:Decrypt on the bucket's key."
+    )
+
+
 def delete_if_unchanged(bucket: ReportBucket, key: str, etag: str) -> None:
     """Delete an object with a conditional s3:DeleteObject, unless it has changed or is missing.
 

@@ -18,6 +18,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId, StackRef, StackState
+from driftwarden.findings.health.storage import SNAPSHOT, has_failed, has_problem
 from driftwarden.findings.lifecycle import restore_findings
 from driftwarden.findings.model.finding import FindingEnd, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
@@ -33,6 +34,7 @@ from driftwarden.scan.resource.secret_holders import read_relatives
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.open_findings.key_changes import repeat_unchecked_values, restore_hashes
 from driftwarden.scan.snapshots.storage.bucket_objects import SnapshotObjects
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot, StackSnapshot
 from driftwarden.scan.snapshots.storage.hash_key import HashKey
@@ -51,7 +53,8 @@ class _Comparison(NamedTuple):
 class SnapshotStore:
     """Loads, compares and saves the snapshot during one scan of a stack.
 
-    Call `compare`, then `report_integrity`, which copies a corrupt snapshot, and then `save`.
+    Call `compare`, then `report_integrity`, which copies a corrupt snapshot, then `save`, and then
+    `check_hashes`.
 
     Args:
         clients: Clients for KMS.
@@ -83,6 +86,17 @@ class SnapshotStore:
         self._key = HashKey(clients, key, self._objects)
         self._to_save: StackSnapshot | None = None  # None if nothing may be written.
         self._has_read_history = False
+        self._is_saved = False
+
+    @property
+    def error(self) -> str:
+        """The `problem`, or else why the findings could not be hashed, or ""."""
+        return self.problem or self._key.error
+
+    @property
+    def is_missing(self) -> bool:
+        """Whether the comparison found no usable snapshot. Its read may have been denied."""
+        return self._to_save is not None and self._objects.loaded is None
 
     def compare(
         self,
@@ -156,6 +170,9 @@ class SnapshotStore:
         )
         diffs = differ.diff_all(results, stored)
         secrets = hashes.update(loaded.secrets, results, lambda: self._key.plaintext)
+        if has_failed(self.get_history(state.ref), SNAPSHOT):
+            # A scan that needs no key must not end the problem while KMS still denies it.
+            _ = self._key.plaintext_if_available
 
         next_snapshot = StackSnapshot(
             id=snapshot_id,
@@ -240,6 +257,7 @@ class SnapshotStore:
         if not (self._to_save and self._has_read_history):
             return False
         self._objects.save(self._to_save)
+        self._is_saved = True
         return True
 
     def save_new_key(self) -> None:
@@ -251,6 +269,16 @@ class SnapshotStore:
         loaded = self._objects.loaded
         if self._to_save and loaded and loaded.encrypted_key != self._key.encrypted:
             self._objects.save(loaded.model_copy(update={"encrypted_key": self._key.encrypted}))
+            self._is_saved = True
+
+    def check_hashes(self, history: FindingHistory) -> FindingHistory:
+        """Return the history after this scan, so that no failure hides an edit (see `key_changes.py`)."""
+        before = self.get_history(history.ref)
+        if self._key.is_new and not self._is_saved:
+            return restore_hashes(before, history)
+        if has_problem(before, SNAPSHOT):
+            return repeat_unchecked_values(before, history)
+        return history
 
     def _load_history(self, stack: StackId) -> FindingHistory | None:
         """Return None if S3 fails. The scanner reads the history again, and reports a failure."""

@@ -160,9 +160,18 @@ def test_release_error_warns_of_skipped_scans(
     destinations: SimpleNamespace, fail_operation: Callable[..., Any]
 ) -> None:
     lease = _assert_acquired(_acquire(destinations, "one"))
-    fail_operation(destinations.bucket.client, "delete_object", "AccessDenied")
+    fail_operation(destinations.bucket.client, "delete_object", "InternalError")
     with pytest.raises(PublishError, match="skipped until it expires"):
         release_lease(destinations.bucket, STACK, lease)
+
+
+def test_lease_that_may_not_be_deleted_is_still_released(
+    destinations: SimpleNamespace, fail_operation: Callable[..., Any]
+) -> None:
+    lease = _assert_acquired(_acquire(destinations, "one"))
+    fail_operation(destinations.bucket.client, "delete_object", "AccessDenied")
+    release_lease(destinations.bucket, STACK, lease)
+    _assert_acquired(_acquire(destinations, "two"))
 
 
 class TestPartialScan:

@@ -6,11 +6,10 @@ corrupt.
 
 from __future__ import annotations
 
-from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.reports.document import Notice
-from driftwarden.reports.storage.conditional import put_if_unchanged
+from driftwarden.reports.storage.conditional import create_object, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import (
     build_corrupt_prefix,
@@ -82,19 +81,11 @@ class SnapshotObjects:
             self._bucket.put(backup_key, body)
             put_if_unchanged(self._bucket, key, body, self._etag)
         elif self._is_backup_missing:
-            self._create(backup_key, body)
-            self._create(key, body)
+            create_object(self._bucket, backup_key, body)
+            create_object(self._bucket, key, body)
         else:
-            self._create(key, body)
+            create_object(self._bucket, key, body)
             self._bucket.put(backup_key, body)
-
-    def _create(self, key: str, body: bytes) -> None:
-        """Write an object that seemed to be missing. A denied read looks the same, so it may exist."""
-        if not put_if_unchanged(self._bucket, key, body, None):
-            raise PublishError(
-                f"s3://{self._bucket.name}/{key} exists, but the scan could not read it. "
-                "Check that the role has s3:GetObject on it, and kms:Decrypt on the bucket's key."
-            )
 
     def _parse(self, key: str, body: bytes | None) -> StackSnapshot | None:
         try:

@@ -22,9 +22,14 @@ log = logging.getLogger(__name__)
 
 
 class HashKey:
-    """Decrypts the key of the loaded snapshot, or generates one. Without `kms_key`, there is none."""
+    """Decrypts the key of the loaded snapshot, or generates one. Without `kms_key`, there is none.
+
+    Attributes:
+        error: Why `plaintext_if_available` is None, or "".
+    """
 
     def __init__(self, clients: Clients, kms_key: str | None, objects: SnapshotObjects) -> None:
+        self.error = ""
         self._clients = clients
         self._kms_key = kms_key
         self._objects = objects
@@ -34,6 +39,11 @@ class HashKey:
     def encrypted(self) -> str:
         """The form to store, in base64. Empty if no scan has needed a key."""
         return self._new_encrypted_key or self._objects.loaded_or_empty.encrypted_key
+
+    @property
+    def is_new(self) -> bool:
+        """Whether this scan has generated it."""
+        return bool(self._new_encrypted_key)
 
     @cached_property
     def plaintext(self) -> bytes | None:
@@ -63,6 +73,7 @@ class HashKey:
             return self.plaintext
         except PublishError as error:
             log.warning("Findings are recorded without a hash: %s", error)
+            self.error = str(error)
             return None
 
     def _generate_data_key(self, kms_key: str) -> bytes:

@@ -1,0 +1,116 @@
+"""Tracks the problem that a stack's scans cannot use a stored object, or the key that it needs.
+
+Such a scan still compares and alerts what it can, so this is no lost watch, and is never urgent. The cause is
+usually a policy of the bucket or its key, so the stacks of an account share one outage.
+
+Without s3:ListBucket, S3 reports a missing object as denied. A denied read is therefore a failure only if the
+object is known to exist, for example because `create_object` conflicts.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final, TypeAlias
+
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.model.facts import Problem, StackFault
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.reports.document import ScanReport
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Storage:
+    """A kind of stored object without which scans miss edits.
+
+    Attributes:
+        key: The `Problem.key`, and its entry in `FindingHistory.failed_storage`.
+        fault: The name of its fault, and the summary of its problem.
+        effect: What is missed while it fails.
+    """
+
+    key: str
+    fault: str
+    effect: str
+    end_message: str
+
+
+SNAPSHOT: Final = Storage(
+    key="snapshot",
+    fault="snapshots cannot be used",
+    effect="Edits of secrets, and of many values that the template omits, can be missed.",
+    end_message="The snapshot is compared again.",
+)
+INDEX: Final = Storage(
+    key="index",
+    fault="the index for change events cannot be used",
+    effect="An edit may start no scan. It is then found only if it lasts until the next scheduled scan.",
+    end_message="Edits start scans again.",
+)
+WATCHLIST: Final = Storage(
+    key="watchlist",
+    fault="the list of unmanaged resources cannot be used",
+    effect="Resources that are created outside any stack may not be reported until this is fixed.",
+    end_message="New unmanaged resources are reported again.",
+)
+LOCK: Final = Storage(
+    key="lock",
+    fault="cdkd's locks cannot be read",
+    effect="The steps of a deploy can be reported as edits, and new texts are masked.",
+    end_message="Scans can tell again whether a deploy is running.",
+)
+_ALL: Final = (SNAPSHOT, INDEX, WATCHLIST, LOCK)
+
+StorageErrors: TypeAlias = Mapping[Storage, str]
+"""Why a scan could not use each kind of object, or "" if it could. A kind that it did not try is absent."""
+
+
+def track_storage(history: FindingHistory, document: ScanReport, errors: StorageErrors) -> FindingHistory:
+    """Return the history with the redacted `errors` of a scan.
+
+    A single failure can be a server error, or a write that another scan made first. The problem therefore
+    opens when the next full scan fails too. Only a full scan ends it.
+    """
+    if document.destroyed:
+        errors = dict.fromkeys(_ALL, "")
+    failed = set(history.failed_storage)
+    for storage, error in errors.items():
+        if not document.is_partial:
+            history = _track_problem(history, document, storage, error)
+            failed.discard(storage.key)
+        if error:
+            failed.add(storage.key)
+    return history.model_copy(update={"failed_storage": sorted(failed)})
+
+
+def has_failed(history: FindingHistory, storage: Storage) -> bool:
+    """Return whether a scan could not use a kind of object, and no full scan has used it since."""
+    # A history of 0.11.0 has only the problem.
+    return storage.key in history.failed_storage or has_problem(history, storage)
+
+
+def has_problem(history: FindingHistory, storage: Storage) -> bool:
+    """Return whether such a failure has lasted."""
+    return any(problem.key == storage.key and not problem.ended_at for problem in history.problems)
+
+
+def _track_problem(
+    history: FindingHistory, document: ScanReport, storage: Storage, error: str
+) -> FindingHistory:
+    now = document.finished_at
+    faults = {name: fault for name, fault in history.faults.items() if name != storage.fault}
+    found = []
+    if error and has_failed(history, storage):
+        message = f"{storage.effect} {error}"
+        faults[storage.fault] = StackFault(revision=1, example=message, affects_reads=False)
+        problem = Problem(
+            key=storage.key,
+            kind="failed",
+            severity=SeverityLevel.HIGH,
+            summary=storage.fault,
+            message=message,
+            end_message=storage.end_message,
+            is_in_outage=True,
+            since=now,
+        )
+        found.append(problem)
+    history = history.model_copy(update={"faults": faults})
+    return history.track_problems(found, lambda problem: problem.key == storage.key, now)
