@@ -43,6 +43,7 @@ from driftwarden.remediation.plan.coverage import (
 from driftwarden.remediation.plan.links import find_linked_resources
 from driftwarden.remediation.plan.partners import HistoryLoader, complete_request, guard_separate_put_backs
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
+from driftwarden.scan.evaluate.skipped_ids import list_skipped_ids
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import LiveResolver
 from plan_revert.stack_lookup import find_stack_by_findings, find_stack_by_name, suggest_known_stacks
@@ -77,6 +78,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
 
     A run is the execution that waits for approval, and `review` is the summary that it shows. A plan without
     items gets no run: `number`, `name` and `review` are empty, and `outcome` and `why` give the cause.
+    `skipped` has a sentence for each requested finding that has ended or was accepted.
     """
     execution_input = environment.verifier.require_running(execution, environment.revert_arn).input
     request: RevertRequest | FindingsRequest
@@ -99,7 +101,9 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         scan.scanner.resolver.register_stack_secrets(scan.scanner.state)
 
     get_history = partial(load_valid_history, environment.bucket, stack_id)
+    skipped: list[str] = []
     if isinstance(request, FindingsRequest):
+        request, skipped = _skip_closed_findings(request, scan, get_history)
         _refuse_ended_findings(environment, stack_id, request.findings, scan)
         content, full_plan = _plan_findings(request, stack, scan, get_history)
     else:
@@ -125,6 +129,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         "refused": len(content.refused),
         "requestedBy": requested_by,
         "why": "",
+        "skipped": list(map(stack.redactor.redact_text, skipped)),
     }
     logger.info("Plan created", extra={"result": response})
 
@@ -143,6 +148,15 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     review = _build_stored_review(environment, content)
     review["reason"] = stack.redactor.redact_text(request.reason)
     return {**response, "review": review, **_find_next_run(stack.ref.name, plan.plan_id, environment)}
+
+
+def _skip_closed_findings(
+    request: FindingsRequest, scan: StackScanDetails, get_history: HistoryLoader
+) -> tuple[FindingsRequest, list[str]]:
+    """Return the request without its ended and accepted findings, and a sentence about each of those."""
+    skipped = list_skipped_ids(request.findings, scan.report, get_history, skips_suppressed=True)
+    remaining = sorted(set(request.findings).difference(item.id for item in skipped))
+    return request.model_copy(update={"findings": remaining}), list(map(str, skipped))
 
 
 def _refuse_ended_findings(

@@ -182,6 +182,7 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
         *counts,
         "requestedBy",
         "why",
+        "skipped",
         "review",
     )
     outcomes = {

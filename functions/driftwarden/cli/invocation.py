@@ -25,7 +25,7 @@ class Invocation:
 
     Attributes:
         confirmations: How many times the user has answered yes. `--interactive` runs several commands.
-        handled_ids: The findings that a command reverted or sent for approval, including their partners.
+        handled_ids: The findings that a command accepted, reverted or sent for approval, with any partners.
         is_quiet: Print only documents, and the error that ends the command.
     """
 

@@ -33,7 +33,7 @@ _SCAN_OPTIONS: Final = (
     "reports_bucket", "deployment", "ignore_file",
 )  # fmt: skip
 _AWS_CLI_FORMATS: Final = ("json", "text", "table", "yaml", "yaml-stream")
-INTERACTIVE_HINT: Final = "To respond to one finding at a time, add --interactive."
+INTERACTIVE_HINT: Final = "To respond to one edit at a time, add --interactive."
 
 
 class DriftAction(StrEnum):
@@ -268,7 +268,7 @@ json_option = click.option("--json", "as_json", is_flag=True, help="Print only J
 interactive_option = click.option(
     "--interactive",
     is_flag=True,
-    help="Respond to one finding at a time. You can revert, keep, accept or ignore it.",
+    help="Respond to one edit at a time. You can revert, keep, accept or ignore it.",
 )
 
 source_option = click.option(

@@ -13,7 +13,10 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.options import INTERACTIVE_HINT
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.findings import Finding
+from driftwarden.findings.model.author import Author, AuthorState, Writer
 from driftwarden.gate.client import ApprovalClient
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from tests.support.cli.runner import CliResult
 from tests.support.cli.terminal import COLUMNS, CTRL_C, CTRL_D, invoke_on_terminal
 from tests.support.cloudformation.account import Account, account, run_scanner
@@ -120,15 +123,79 @@ def test_with_a_gate_a_revert_is_a_request(
     monkeypatch.setenv("HAS_GATE", "true")
     run_scanner()
     client = Mock()
-    client.request.return_value = {"planId": "a" * 64, "outcome": "alreadyOpen"}
+    client.request.return_value = {
+        "planId": "a" * 64,
+        "outcome": "alreadyOpen",
+        "skipped": ["One is skipped."],
+    }
     monkeypatch.setattr(ApprovalClient, "from_deployment", lambda *_: client)
 
     result = walk(command, "r", "not this one", "n", "revert", "too long", "y", "q")
     ((selection, reason),) = (call.args for call in client.request.call_args_list)
     assert (len(selection["findings"]), reason, edited.get_timeout()) == (1, "too long", 90)
+    assert "One is skipped." in result.out
     assert get_summary(result).startswith("Done: 1 sent for approval.")
     menus = re.findall(r"\[r\]equest revert.*\[\?\]: ", result.out)
     assert 0 < max(map(len, menus)) < COLUMNS, "the longest menu leaves room for its answer"
+
+
+@pytest.fixture
+def one_request(account: Account, run_scanner: Scanner, monkeypatch: pytest.MonkeyPatch) -> Account:
+    """Ann has changed a queue's timeout and retention with one request, and Bob its delay."""
+    monkeypatch.setattr("driftwarden.cli.lookup.rescan.rescan_stacks", lambda *_: [])
+    account.deploy_queue({"MessageRetentionPeriod": 345600, "DelaySeconds": 0})
+    values = {"VisibilityTimeout": "90", "MessageRetentionPeriod": "60", "DelaySeconds": "5"}
+    account.sqs.set_queue_attributes(QueueUrl=account.url, Attributes=values)
+
+    def find(_finder: AuthorFinder, finding: Finding) -> Author:
+        name = "bob" if finding.path == ("DelaySeconds",) else "ann"
+        writer = Writer(person=name, time="2026-01-01T00:00:00Z", url=f"/{name}1", certainty="exact")
+        return Author(state=AuthorState.UNCONFIRMED, identities=(writer,))
+
+    monkeypatch.setattr(AuthorFinder, "find", find)
+    run_scanner()
+    return account
+
+
+@pytest.mark.parametrize("command", [DRIFT, STATUS])
+@pytest.mark.parametrize(("answers", "result"), [(["r"], "reverted"), (["a", "import"], "accepted")])
+def test_one_answer_covers_a_request(
+    one_request: Account, command: tuple[str, ...], answers: list[str], result: str
+) -> None:
+    output = walk(command, *answers, "y", "q")
+    prompt = output.out.partition("[q]uit")[0].partition("(1/3)")[2]
+    assert re.findall(r"\+/- (\w+)", prompt) == ["MessageRetentionPeriod", "VisibilityTimeout"]
+    assert list_menus(output) == ["rkaiodsq", "rkaidsq"]
+    assert get_summary(output).startswith(f"Done: 2 {result}.")
+    assert one_request.find_drift() == ["Jobs:DelaySeconds"]
+
+
+def test_skip_covers_the_edit(one_request: Account) -> None:
+    result = walk(STATUS, "s", "s")
+    assert len(list_menus(result)) == 2
+    assert get_summary(result).startswith("Left: 3 findings")
+
+
+def test_values_of_an_edit_can_be_answered_one_by_one(one_request: Account) -> None:
+    result = walk(STATUS, "o", "r", "y", "s", "s")
+    assert list_menus(result) == ["rkaiodsq", "rkaidsq", "rkaidsq", "rkaidsq"]
+    assert sorted(one_request.find_drift()) == ["Jobs:DelaySeconds", TIMEOUT]
+
+
+def test_without_an_author_a_revert_covers_all_open_ports_and_accept_one(account: Account) -> None:
+    account.install_driftwarden()
+    ec2 = account.client("ec2")
+    group = ec2.create_security_group(GroupName="web", Description="web")["GroupId"]
+    properties = {"GroupDescription": "web", "SecurityGroupIngress": []}
+    account.cfn.deploy("Shop", {"Web": ("AWS::EC2::SecurityGroup", group, properties)})
+    for port in (22, 3389):
+        ec2.authorize_security_group_ingress(
+            GroupId=group, IpProtocol="tcp", FromPort=port, ToPort=port, CidrIp="0.0.0.0/0"
+        )
+    result = walk(DRIFT, "a", "vendor", "n", "r", "y")
+    assert "Accept adds no critical value." in " ".join(result.out.split())
+    assert "Accept this value?" in result.out
+    assert account.find_drift() == []
 
 
 def test_keep_shows_the_diff_before_it_writes(edited: Account, tmp_path: Path) -> None:

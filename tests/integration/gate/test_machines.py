@@ -36,6 +36,7 @@ PLANNED = {
     "refused": 0,
     "requestedBy": None,
     "why": "",
+    "skipped": [],
     "review": {"reason": REQUEST["reason"]},
 }
 

@@ -125,6 +125,32 @@ class TestFindings:
         gate.drift(seconds=90)
         assert gate.plan(findings=[get_id("Orders")])["outcome"] == "planned"
 
+    def test_request_for_several_findings_skips_an_ended_and_an_ignored_one(
+        self, drifted_gate: GateHarness
+    ) -> None:
+        gate = drifted_gate
+        gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
+        gate.drift("Orders", seconds=30)
+        rule = '[[ignore]]\nlogical_id = "Orders"\npath = "MaximumMessageSize"\nreason = "trial"\n'
+        gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
+        ended, ignored, kept = get_id("Orders"), get_id("Orders", "MaximumMessageSize"), get_id("Returns")
+        plan = gate.plan(findings=[ended, ignored, kept])
+        assert (plan["outcome"], plan["resources"]) == ("planned", 1)
+        first, second = plan["skipped"]
+        assert f"{ignored} (Orders:MaximumMessageSize) is skipped, because it is ignored" in first
+        assert f"{ended} (Orders:VisibilityTimeout) is skipped, because it has ended" in second
+        assert plan["planId"] == gate.plan(findings=[kept])["planId"]
+
+    def test_skipped_finding_is_named_without_its_secret(self, gate: GateHarness) -> None:
+        boto3.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)
+        gate.record(Tags=[{"Key": "login", "Value": "{{resolve:secretsmanager:db}}"}])
+        gate.drift()
+        rule = f'[[ignore]]\nlogical_id = "Orders"\npath = "VisibilityTimeout"\nreason = "for {SECRET}"\n'
+        gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
+        (sentence,) = gate.plan(findings=[get_id("Orders"), get_id("Returns")])["skipped"]
+        assert "for ***" in sentence
+        assert SECRET not in sentence
+
     def test_ignored_finding_is_refused(self, drifted_gate: GateHarness) -> None:
         rule = '[[ignore]]\nlogical_id = "Orders"\npath = "DelaySeconds"\nreason = "trial"\n'
         drifted_gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)

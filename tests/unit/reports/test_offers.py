@@ -126,6 +126,12 @@ def test_revert_of_an_open_port_leaves_a_rule_that_the_request_restricted(rest: 
     assert count_named(findings)[0] == 0
 
 
+def test_revert_adds_a_stricter_value_unless_that_reopens_access() -> None:
+    declared = {"MultiAZ": True, "BackupRetentionPeriod": 7, "PubliclyAccessible": True}
+    assert count_named(scan("RDS::DBInstance", declared, MultiAZ=False, BackupRetentionPeriod=30))[0] == 1
+    assert count_named(scan("RDS::DBInstance", declared, MultiAZ=False, PubliclyAccessible=False))[0] == 0
+
+
 def test_accept_adds_no_critical_or_masked_value() -> None:
     ports = scan("EC2::SecurityGroup", {"SecurityGroupIngress": []}, SecurityGroupIngress=[SSH, RDP])
     assert {finding.severity.level for finding in ports} == {SeverityLevel.CRITICAL}

@@ -13,9 +13,9 @@ from functools import cache, partial
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import ConfigurationError, PublishError
-from driftwarden.core.model import SourceKind, StackId, StackState
+from driftwarden.core.model import SourceKind, StackId, StackRef, StackState
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import load_history
+from driftwarden.findings.storage.store import load_history, load_valid_history
 from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.storage.keys import HISTORIES
@@ -52,6 +52,18 @@ def find_reports_bucket(session: CommandSession) -> ReportBucket | None:
     except ConfigurationError as error:
         session.out.warn(f"no snapshots or earlier findings found. {NOT_CHECKED}", *error.lines)
     return None
+
+
+def load_stack_history(session: CommandSession, ref: StackRef) -> FindingHistory:
+    """Return the history of this account's stack. It is empty if no deployment scans the stack.
+
+    Raises:
+        PublishError: The history could not be read, or is corrupt.
+    """
+    bucket = find_reports_bucket(session)
+    if bucket is None:
+        return FindingHistory.from_ref(ref)
+    return load_valid_history(bucket, StackId.from_ref(ref, session.clients.account_id))
 
 
 def list_recorded_regions(session: CommandSession, name: str) -> list[str]:

@@ -22,6 +22,7 @@ from driftwarden.cli.lookup.findings import (
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.lookup.scans import build_scan_settings, run_scan
+from driftwarden.cli.lookup.selectors import select_open_findings
 from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.output.entries import convert_tracked
@@ -42,7 +43,7 @@ from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.evaluate.finding_ids import select_findings
+from driftwarden.scan.evaluate.skipped_ids import SkippedId
 
 
 class Target(NamedTuple):
@@ -171,11 +172,15 @@ class FindingSelector:
     def load(self, targets: Sequence[Target], *, allows_ended: bool) -> list[SelectedFinding]:
         """Return each finding once. With `allows_ended`, an id can name one that only a history still has.
 
+        Otherwise, such an id is skipped with a warning if any other target remains.
+
         Raises:
             UsageError: No finding has an id, or a stack that must be scanned cannot be loaded.
         """
         selected = []
         unreported = []
+        if not allows_ended:
+            targets = self._skip_closed(targets)
         for target in targets:
             stored = target.stored
             if not _is_reported(target, allows_ended=allows_ended):
@@ -192,6 +197,20 @@ class FindingSelector:
         # A finding can be selected both by its id and by its stack. The id counts.
         named = {item.id for item in selected if item.is_named}
         return [item for item in selected if item.is_named or item.id not in named]
+
+    def _skip_closed(self, targets: Sequence[Target]) -> Sequence[Target]:
+        """Use the history, because a responder cannot scan the stack."""
+        skipped = {
+            target.id: SkippedId.from_history(target.id, target.stored.tracked)
+            for target in targets
+            if target.stored.tracked and not _is_reported(target, allows_ended=False)
+        }
+        remaining = [target for target in targets if target.id not in skipped]
+        if not remaining:
+            return targets
+        for item in skipped.values():
+            self._session.out.warn(str(item))
+        return remaining
 
     def _load_stored(self, stack: StackId, finding_id: str = "") -> StoredFinding:
         if self.reports is None:
@@ -229,7 +248,7 @@ class FindingSelector:
             found = list(map(convert, report.findings))
             self.scanned += found
             ids = [target.id for target in group if target.id]
-            for finding in select_findings(ids, report.findings):
+            for finding in select_open_findings(source, ids, report):
                 yield replace(convert(finding), is_named=True)
             if len(ids) < len(group):
                 _warn_if_incomplete(source, report)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from driftwarden.cli.lookup.scans import run_scan
 from driftwarden.cli.lookup.stacks import identifies_stack
@@ -20,14 +21,26 @@ from driftwarden.reports.display import format_location
 from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.settings import ScanSettings
 
+if TYPE_CHECKING:
+    from driftwarden.findings.model.history import FindingHistory
+
 
 def parse_selectors(
-    session: CommandSession, ref: StackRef, texts: Sequence[str], settings: ScanSettings
+    session: CommandSession,
+    ref: StackRef,
+    texts: Sequence[str],
+    settings: ScanSettings,
+    *,
+    skips_suppressed: bool = False,
 ) -> ResourceSelector:
-    """Parse `--only`. Finding ids and construct paths are looked up in the stack `ref`."""
+    """Parse `--only`. Finding ids and construct paths are looked up in the stack `ref`.
+
+    Of several ids, an ended one is skipped with a warning. With `skips_suppressed`, so is an accepted one.
+    """
     selectors = [text for text in texts if not identifies_stack(text)]
     if ids := list(filter(is_finding_id, texts)):
-        findings = select_findings(ids, scan_for_findings(session, ref, settings))
+        report = scan_whole_stack(session, ref, settings)
+        findings = select_open_findings(session, ids, report, skips_suppressed=skips_suppressed)
         selectors += [format_location(finding) for finding in findings]
     for text in filter(is_construct_path, texts):
         selector = find_selector(text, session.store.get_construct_paths(ref))
@@ -37,11 +50,31 @@ def parse_selectors(
     return ResourceSelector.parse(selectors)
 
 
-def scan_for_findings(session: CommandSession, ref: StackRef, settings: ScanSettings) -> Sequence[Finding]:
-    """Scan a whole stack and return its findings, in order to look up an id."""
+def select_open_findings(
+    session: CommandSession, ids: Sequence[str], report: StackReport, *, skips_suppressed: bool = False
+) -> list[Finding]:
+    """Like `select_findings`, but warn of the ids of `list_skipped_ids`, and leave them out."""
+    # Imported here, because a plain scan of a cdkd stack needs no deployment.
+    from driftwarden.cli.lookup.scanner_data import load_stack_history
+    from driftwarden.scan.evaluate.skipped_ids import list_skipped_ids
+
+    def find_history() -> FindingHistory | None:
+        history = load_stack_history(session, report.ref)
+        if not history.updated_at:
+            return None
+        return history
+
+    skipped = list_skipped_ids(ids, report, find_history, skips_suppressed=skips_suppressed)
+    for item in skipped:
+        session.out.warn(str(item))
+    return select_findings(set(ids).difference(item.id for item in skipped), report.findings)
+
+
+def scan_whole_stack(session: CommandSession, ref: StackRef, settings: ScanSettings) -> StackReport:
+    """Scan a stack without any selection, in order to look up an id."""
     state = session.store.load(ref)
     (scan,) = run_scan(session, [state], replace(settings, only=SELECT_ALL))
-    return scan.report.findings
+    return scan.report
 
 
 def apply_selector(

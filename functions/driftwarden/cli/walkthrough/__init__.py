@@ -1,4 +1,4 @@
-"""`--interactive`: shows one finding at a time, and runs the command that the user chooses for it.
+"""`--interactive`: shows one edit at a time, and runs the command that the user chooses for it.
 
 The walk-through changes nothing itself, and imports no command. It builds the command lines that alerts also
 print, and passes them to the root command. Each response therefore has its usual preview and confirmation.

@@ -2,25 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from driftwarden.cli.lookup.findings import load_stored_finding
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.options import list_scan_arguments
-from driftwarden.cli.output.entries import convert_tracked
+from driftwarden.cli.output.entries import add_history, convert_tracked
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import PROPOSED_RULE_FILE
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, PublishError
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.fleet.report.document import FindingRow, FleetReport
-from driftwarden.reports.description import FindingDetails
+from driftwarden.reports.description import FindingDetails, find_edit
 from driftwarden.reports.display import format_location, sort_findings
+from driftwarden.reports.offers import select_offer
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -30,6 +33,13 @@ _REPEATED_OPTIONS: Final = (
 )  # fmt: skip
 
 
+class Sibling(NamedTuple):
+    """Another open finding of the same resource."""
+
+    finding: Finding
+    details: FindingDetails
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Subject:
     """What decides the responses to a finding.
@@ -37,6 +47,7 @@ class Subject:
     Attributes:
         finding: None for a failed or incomplete scan, and if the finding's report is no longer stored.
         details: What to show. None if neither a report nor the history has the finding.
+        siblings: The other open findings of its resource, the most severe first.
         is_from_app: Whether a CDK app generates the stack's template.
         is_local: Whether the stack is in the caller's account, so that a command can read it.
         rule_file: The local file to which `accept` and `ignore` write, or "" if they use the deployment.
@@ -45,9 +56,23 @@ class Subject:
     commands: StackCommands
     finding: Finding | None = None
     details: FindingDetails | None = None
+    siblings: Sequence[Sibling] = ()
     is_from_app: bool = False
     is_local: bool = True
     rule_file: str = ""
+
+    def select_others(self, ids: Container[str]) -> list[Sibling]:
+        """Return those of the findings `ids` that its prompt also covers: the ones that its revert names.
+
+        Without a revert, they are the ones that `accept` names.
+        """
+        if not (self.finding and self.details):
+            return []
+        by_id = {item.finding.id: item for item in self.siblings if item.finding.id in ids}
+        edit = find_edit(self.details.id, [self.details, *(item.details for item in by_id.values())])
+        reported = [self.finding, *(item.finding for item in by_id.values())]
+        offer = select_offer(self.commands, edit, reported, self.details.id)
+        return [by_id[finding_id] for finding_id in (offer.reverted or offer.accepted)[1:]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -105,6 +130,7 @@ def _describe_scanned(
         commands = replace(commands, gate=session.deployment.name)
     state_options = list_state_options(report.ref, report.origin, session.clients.account_id)
     is_cdkd = report.ref.source is SourceKind.CDKD
+    tracked = history.findings_by_id if history else {}
     rule_file = ""
     if session.ignore_file or not session.store.control.has_bucket:
         rule_file = str(session.ignore_file or PROPOSED_RULE_FILE)
@@ -112,10 +138,27 @@ def _describe_scanned(
     return Subject(
         commands=_add_given_options(replace(commands, options=state_options)),
         finding=finding,
-        details=FindingDetails.from_finding(finding),
+        details=_describe(finding, tracked),
+        siblings=_list_siblings(finding, report.findings, tracked),
         is_from_app=is_cdkd or any(resource.construct_path for resource in report.resources),
         rule_file=rule_file,
     )
+
+
+def _describe(finding: Finding, tracked: Mapping[str, TrackedFinding]) -> FindingDetails:
+    """Add the author if the history has the same value. Masked values all look the same."""
+    details = FindingDetails.from_finding(finding)
+    known = tracked.get(finding.id)
+    if known and known.is_open and not finding.is_masked and has_redacted_value(known.live_hash, finding):
+        return add_history(details, known)
+    return details
+
+
+def _list_siblings(
+    finding: Finding, reported: Iterable[Finding], tracked: Mapping[str, TrackedFinding]
+) -> list[Sibling]:
+    others = (item for item in reported if item.logical_id == finding.logical_id and item.id != finding.id)
+    return [Sibling(item, _describe(item, tracked)) for item in sort_findings(others)]
 
 
 def iter_stored_items(session: CommandSession, bucket: ReportBucket, report: FleetReport) -> Iterator[Item]:
@@ -141,9 +184,13 @@ def _describe_stored(
     details = None
     if stored.tracked:
         details = convert_tracked(row.id, stored.tracked, stored.finding)
+    siblings = []
+    if stored.finding and stored.report and stored.history:
+        siblings = _list_siblings(stored.finding, stored.report.findings, stored.history.findings_by_id)
     return Subject(
         commands=_add_given_options(commands),
         details=details,
+        siblings=siblings,
         finding=stored.finding,
         is_from_app=stack.source is SourceKind.CDKD or bool(row.construct_path),
         is_local=stack.account == session.clients.account_id,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from functools import partial
@@ -13,6 +13,7 @@ from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.walkthrough.items import Item, Subject
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.findings import Finding
+from driftwarden.reports.offers import can_accept_with_another
 from driftwarden.reports.stack_commands import StackCommands, format_revert_request
 
 
@@ -33,8 +34,9 @@ class Choice(_Wording, Enum):
     KEEP = "keep", "put the live value into the template", "kept in a template that is not deployed yet"
     ACCEPT = "accept", "stop the alerts until the value changes again", "accepted"
     IGNORE = "ignore", "add a rule that hides this edit, now and later", "ignored"
+    SPLIT = "one by one", "ask about each of these values separately"
     DETAILS = "details", "show who made the edit, and a link to the resource"
-    SKIP = "skip", "leave it open, and show the next finding"
+    SKIP = "skip", "leave it open, and show the next edit"
     QUIT = "quit", "leave it and all further findings open"
 
     @property
@@ -57,13 +59,18 @@ class Response:
     confirmation: str = ""
 
 
-def list_responses(item: Item, subject: Subject) -> dict[Choice, Response]:
-    """Return the responses that apply to a finding, in the order to offer them."""
+def list_responses(item: Item, subject: Subject, others: Sequence[Finding]) -> dict[Choice, Response]:
+    """Return the responses that apply to a finding, in the order to offer them.
+
+    The revert and `accept` also cover `others`, which the prompt shows with it.
+    """
     commands = subject.commands
     finding = subject.finding
     responses = {}
     if finding:
-        responses = _list_reverts(item, subject, finding) | _list_alternatives(subject, finding)
+        responses = _list_reverts(item, subject, finding, others) | _list_alternatives(
+            subject, finding, others
+        )
     location = ("--stack-region", item.stack.region)
     details = format_cli_command(commands.deployment, "explain", item.id, *location, *commands.options)
     return responses | {Choice.DETAILS: Response(lambda _: details)}
@@ -82,25 +89,32 @@ def explain_missing_revert(item: Item, subject: Subject) -> str:
     return ""
 
 
-def _list_reverts(item: Item, subject: Subject, finding: Finding) -> dict[Choice, Response]:
+def _list_reverts(
+    item: Item, subject: Subject, finding: Finding, others: Sequence[Finding]
+) -> dict[Choice, Response]:
     commands = subject.commands
     if explain_missing_revert(item, subject):
         return {}
+    ids = [finding.id, *(other.id for other in others)]
     if commands.gate:
-        request = partial(_format_request, commands.gate, finding)
-        confirmation = "Send the approvers a request to revert this finding?"
+        request = partial(_format_request, commands.gate, ids)
+        scope = f"these {len(ids)} findings" if others else "this finding"
+        confirmation = f"Send the approvers a request to revert {scope}?"
         return {Choice.REQUEST: Response(request, "Reason, for the approvers", confirmation)}
-    return {Choice.REVERT: Response(lambda _: commands.format_revert(finding))}
+    return {Choice.REVERT: Response(lambda _: commands.format_revert_of_ids(ids))}
 
 
-def _list_alternatives(subject: Subject, finding: Finding) -> dict[Choice, Response]:
+def _list_alternatives(
+    subject: Subject, finding: Finding, others: Sequence[Finding]
+) -> dict[Choice, Response]:
     commands = subject.commands
     responses = {}
     if commands.can_keep(finding) and subject.is_local:
         question = "" if subject.is_from_app else "Template file"
         responses[Choice.KEEP] = Response(partial(_format_keep, commands, finding), question)
     if commands.can_accept(finding):
-        accept = partial(commands.format_suppress_command, "accept", finding)
+        ids = [other.id for other in others if can_accept_with_another(commands, other)]
+        accept = partial(commands.format_suppress_command, "accept", finding, others=ids)
         responses[Choice.ACCEPT] = Response(accept, "Why is the value correct")
     if commands.can_ignore(finding):
         ignore = partial(commands.format_suppress_command, "ignore", finding)
@@ -108,8 +122,8 @@ def _list_alternatives(subject: Subject, finding: Finding) -> dict[Choice, Respo
     return responses
 
 
-def _format_request(gate: str, finding: Finding, reason: str) -> str:
-    return _add_options(format_revert_request(gate, finding.id, reason=reason), "profile")
+def _format_request(gate: str, ids: Sequence[str], reason: str) -> str:
+    return _add_options(format_revert_request(gate, *ids, reason=reason), "profile")
 
 
 def _format_keep(commands: StackCommands, finding: Finding, template: str) -> str:

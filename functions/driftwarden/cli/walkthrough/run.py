@@ -1,4 +1,4 @@
-"""Asks for a response to each finding, runs it, and says what is left."""
+"""Asks for a response to each edit, runs it, and says what is left."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import click
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.output.console import ConsoleOutput
-from driftwarden.cli.walkthrough.items import Item, Subject
+from driftwarden.cli.walkthrough.items import Item, Sibling, Subject
 from driftwarden.cli.walkthrough.responses import Choice, Response, explain_missing_revert, list_responses
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.lines import StyledLine
@@ -21,6 +21,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import StackId
 from driftwarden.reports.description import Entry
 from driftwarden.reports.display import format_levels
+from driftwarden.reports.offers import can_accept_with_another
 from driftwarden.reports.text import SEVERITY_STYLES, format_entry
 
 _MAX_LISTED: Final = 10
@@ -31,7 +32,7 @@ class _Quit(Exception):
 
 
 def walk_through(out: ConsoleOutput, items: Iterable[Item]) -> bool:
-    """Offer the responses to each finding, the most severe first, and then print a summary.
+    """Offer the responses to each edit, the most severe first, and then print a summary.
 
     Returns:
         Whether there were findings, and each got a response.
@@ -54,6 +55,9 @@ class _WalkThrough:
         self._items = items
         self._invocation = get_invocation()
         self._completed: dict[str, Choice] = {}
+        self._skipped: set[str] = set()
+        self._separate: set[str] = set()
+        """The findings that the user wants to answer one by one."""
         self._incomplete: set[str] = set()
         """The findings whose command was confirmed, and then failed or was interrupted."""
         self._templates: dict[StackId, str] = {}
@@ -62,7 +66,7 @@ class _WalkThrough:
     def run(self) -> None:
         try:
             for number, item in enumerate(self._items, 1):
-                if item.id not in self._completed:
+                if item.id not in self._completed and item.id not in self._skipped:
                     self._respond(item, f"({number}/{len(self._items)})")
         except _Quit:
             return
@@ -74,7 +78,7 @@ class _WalkThrough:
         return [item for item in self._items if item.id not in self._completed]
 
     def _respond(self, item: Item, position: str) -> None:
-        """Ask until a response is complete, or the user skips the finding."""
+        """Ask until a response is complete, or the user skips the edit."""
         title = f"{position} {item.level.upper()}  {item.location}"
         self._out.print_lines(
             [StyledLine(""), StyledLine(escape_controls(title), SEVERITY_STYLES[item.level])]
@@ -84,20 +88,37 @@ class _WalkThrough:
         except DriftwardenError as error:
             self._out.print_error(*error.lines)
             return
-        self._out.print_lines(_format_item(item, subject, self._out.width, verbose=self._out.verbose))
+        others = subject.select_others(self._list_candidates(item))
+        ids = {item.id, *(other.finding.id for other in others)}
+        self._out.print_lines(_format_item(item, subject, others, self._out.width, verbose=self._out.verbose))
 
-        responses = list_responses(item, subject)
+        responses = list_responses(item, subject, [other.finding for other in others])
+        choices = [*responses, Choice.SKIP, Choice.QUIT]
+        if others:
+            choices.insert(choices.index(Choice.DETAILS), Choice.SPLIT)
         if subject.rule_file:
             self._out.print_note(f"Accept and ignore add a rule to the local file {subject.rule_file}.")
         while item.id not in self._completed:
-            choice = self._ask_choice([*responses, Choice.SKIP, Choice.QUIT])
+            choice = self._ask_choice(choices)
             if choice is Choice.QUIT:
                 raise _Quit
             if choice is Choice.SKIP:
+                self._skipped |= ids
+                return
+            if choice is Choice.SPLIT:
+                self._separate |= ids
+                self._respond(item, position)
                 return
             self._run_response(item, choice, responses[choice])
             if item.id not in self._completed:
                 self._out.print_lines([StyledLine(""), StyledLine(escape_controls(title), "title")])
+
+    def _list_candidates(self, item: Item) -> set[str]:
+        """Return the ids that may share the item's prompt. One that awaits approval has other choices."""
+        if item.id in self._separate:
+            return set()
+        ids = {other.id for other in self.list_left() if other.request == item.request}
+        return ids - self._skipped - self._separate
 
     def _ask_choice(self, choices: Sequence[Choice]) -> Choice:
         menu = ", ".join(f"[{choice.key}]{choice.label[1:]}" for choice in choices)
@@ -175,12 +196,24 @@ class _WalkThrough:
             yield StyledLine("  ...")
 
 
-def _format_item(item: Item, subject: Subject, width: int, *, verbose: bool) -> Iterator[StyledLine]:
+def _format_item(
+    item: Item, subject: Subject, others: Sequence[Sibling], width: int, *, verbose: bool
+) -> Iterator[StyledLine]:
     yield StyledLine(escape_controls(f"  stack {item.stack.description}"), "dim")
     if subject.details:
-        yield from format_entry(Entry([subject.details]), width, verbose=verbose, shows_ids=False)
+        entry = Entry([subject.details, *(other.details for other in others)])
+        yield from format_entry(entry, width, verbose=verbose, shows_ids=False)
+    if others:
+        yield StyledLine(f"  {_describe_scope(subject, others)}", "dim")
     if reason := explain_missing_revert(item, subject):
         yield StyledLine(escape_controls(f"  {reason}."), "warn")
+
+
+def _describe_scope(subject: Subject, others: Sequence[Sibling]) -> str:
+    text = f"One answer covers these {1 + len(others)} values. Keep and ignore cover only the first."
+    if not all(can_accept_with_another(subject.commands, other.finding) for other in others):
+        text += " Accept adds no critical value."
+    return text
 
 
 def _run_command(command: str) -> int:

@@ -13,7 +13,14 @@ from typing import Final
 
 from driftwarden.compare.rules.elements import get_property, has_elements
 from driftwarden.compare.severity.access_changes import classify_access_change
-from driftwarden.compare.severity.concerns import ACCESS_RULE, UNKNOWN_EFFECT, Concern, Mark, build_concern
+from driftwarden.compare.severity.concerns import (
+    ACCESS_RULE,
+    UNKNOWN_EFFECT,
+    Concern,
+    ConcernKind,
+    Mark,
+    build_concern,
+)
 from driftwarden.compare.severity.leaf_changes import split_change, split_document
 from driftwarden.compare.severity.leaf_concerns import find_leaf_concern
 from driftwarden.compare.severity.policies import extract_statements, is_allow
@@ -59,12 +66,16 @@ def may_be_containment(finding: Finding) -> bool:
     if is_plain_weakening(finding):
         return False
     has_secret = finding.severity.is_leaked_key or finding.is_masked or has_masked(finding.expected)
-    if has_secret or finding.severity.is_stricter:
+    if has_secret:
         return True
     # A finding does not show what a whole resource allows or denies.
     if not finding.path or finding.kind is Kind.ADDITION or _has_unseen_denials(finding):
         return True
-    return any(concern != UNKNOWN_EFFECT for concern in _iter_own_concerns(finding))
+    concerns = [item for item in _iter_own_concerns(finding) if item.kind is not ConcernKind.UNKNOWN]
+    if finding.severity.is_stricter:
+        # To undo a longer retention has a known cost, of which the plan warns. It lets nobody in.
+        return any(concern.mark or concern.kind is ConcernKind.GUESS for concern in concerns)
+    return bool(concerns)
 
 
 def _has_unseen_denials(finding: Finding) -> bool:

@@ -107,6 +107,23 @@ def test_findings_of_one_edit_share_a_row_until_their_states_differ() -> None:
     assert summarize(render_history(bucket)) == [("ended", 2), ("open", 2)]
 
 
+@pytest.mark.parametrize(("request_id", "row_count"), [("e1", 1), ("", 2)])
+def test_findings_of_one_request_share_a_row_with_the_worst_title(request_id: str, row_count: int) -> None:
+    bucket = MemoryBucket()
+    add_event(bucket, actor="bob", request_id=request_id)
+    worst: dict[str, Any] = {
+        "finding_id": "B",
+        "path": "Policy",
+        "severity": "critical",
+        "title": "it is public",
+    }
+    add_event(bucket, actor="bob", request_id=request_id, **worst)
+    rows = list_rows(render_history(bucket))
+    assert len(rows) == row_count
+    assert rows[0].startswith("CRITICAL it is public")
+    assert "only" not in rows[0]
+
+
 def test_ended_edit_has_its_highest_severity() -> None:
     bucket = MemoryBucket()
     add_event(bucket, days=3, severity="critical", title="it is public")

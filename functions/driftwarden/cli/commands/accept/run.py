@@ -12,6 +12,7 @@ from typing import NamedTuple
 from driftwarden.cli.commands.accept import AcceptOptions
 from driftwarden.cli.commands.accept.review import NotAcceptableError, review_finding
 from driftwarden.cli.exit_codes import FAILED, PARTIAL, SUCCESS
+from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.lookup.rescan import confirm_hidden, rescan_stacks
 from driftwarden.cli.lookup.rule_draft import (
     RuleFileDraft,
@@ -38,6 +39,7 @@ from driftwarden.remediation.accept import AcceptedValue, store_acceptances
 from driftwarden.reports.description import FindingDetails, describe_edits
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.text import format_entry
+from driftwarden.scan.evaluate.skipped_ids import SkippedId
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
 from driftwarden.state.control import ControlStore
 
@@ -79,17 +81,33 @@ def run_accept(options: AcceptOptions) -> int:
     if options.withdraw:
         return store.withdraw(targets)
 
-    findings = selector.load(targets, allows_ended=False)
+    findings = _skip_hidden(session, selector.load(targets, allows_ended=False))
     if not findings:
         session.out.print_line("There is no open finding to accept.")
         return SUCCESS
     reviewed = _review_findings(session, findings)
     if reviewed and not store.accept(reviewed):
         return FAILED
+    get_invocation().handled_ids.update(entry.item.id for entry in reviewed)
     if left := len(findings) - len(reviewed):
         session.out.warn(f"{left:,} of {format_count(len(findings), 'finding')} could not be accepted.")
         return PARTIAL
     return SUCCESS
+
+
+def _skip_hidden(session: CommandSession, findings: Sequence[SelectedFinding]) -> Sequence[SelectedFinding]:
+    """Leave out the findings that are already accepted or ignored, unless that leaves none."""
+    skipped = {
+        item.id: SkippedId.from_suppression(item.id, item.location, item.suppression)
+        for item in findings
+        if item.suppression and item.suppression.is_exception
+    }
+    remaining = [item for item in findings if item.id not in skipped]
+    if not remaining:
+        return findings
+    for note in skipped.values():
+        session.out.warn(str(note))
+    return remaining
 
 
 def _review_findings(session: CommandSession, findings: Sequence[SelectedFinding]) -> list[_Reviewed]:

@@ -13,7 +13,7 @@ from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.confirm import confirm_changes
 from driftwarden.cli.exit_codes import PARTIAL, SUCCESS
 from driftwarden.cli.invocation import get_invocation
-from driftwarden.cli.lookup.scanner_data import find_reports_bucket
+from driftwarden.cli.lookup.scanner_data import load_stack_history
 from driftwarden.cli.lookup.scans import run_scan
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
@@ -22,10 +22,8 @@ from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import ResourceResult, StackReport
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path, matches_path
-from driftwarden.core.model import Outcome, PropertyPath, StackId, StackRef
+from driftwarden.core.model import Outcome, PropertyPath, StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
-from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import load_valid_history
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind
@@ -58,7 +56,7 @@ def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackS
     if ids := set(filter(is_finding_id, (*options.stacks, *options.only))):
         scanned, plan = _plan_findings(session, scanned, ids)
     else:
-        load_history = partial(_load_history, session, scanned.state.ref)
+        load_history = partial(load_stack_history, session, scanned.state.ref)
         plan = guard_separate_put_backs(plan_stack(scanned), scanned, load_history)
         plan = add_put_back_warnings(plan, scanned)
     scanned.confirm_current(session.store)
@@ -116,7 +114,7 @@ def _plan_findings(
         finding for finding in whole.report.findings if finding.id in ids and not finding.suppression
     ]
     completed = complete_request(
-        requested, whole, plan_stack, partial(_load_history, session, whole.state.ref)
+        requested, whole, plan_stack, partial(load_stack_history, session, whole.state.ref)
     )
     only = only.with_findings(completed.added)
     limited = select_paths(select_resources(whole, only), only)
@@ -128,13 +126,6 @@ def _plan_findings(
         f for f in whole.report.findings if only.includes(f.logical_id) or f.logical_id in linked
     )
     return replace(limited, report=replace(limited.report, findings=findings)), plan
-
-
-def _load_history(session: CommandSession, ref: StackRef) -> FindingHistory:
-    bucket = find_reports_bucket(session)
-    if bucket is None:
-        return FindingHistory.from_ref(ref)
-    return load_valid_history(bucket, StackId.from_ref(ref, session.clients.account_id))
 
 
 def _record_reverted(report: StackReport, plan: PlanContent, results: Iterable[RevertResult]) -> None:

@@ -81,7 +81,8 @@ def _run(options: DriftOptions, write: ReportWriter | None = None) -> int:
             settings = early_settings.result()
         else:
             settings = settings_builder.build(source)
-        settings = replace(settings, only=parse_selectors(source, refs[0], only, settings))
+        selector = parse_selectors(source, refs[0], only, settings, skips_suppressed=options.remediates)
+        settings = replace(settings, only=selector)
         groups.append(SourceStacks(session=source, refs=source_refs, settings=settings))
 
     if options.remediates:

@@ -23,7 +23,7 @@ from driftwarden.cli.lookup.resources import get_readable_resource
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import find_reports_bucket, open_event_history
 from driftwarden.cli.lookup.scans import build_scan_settings, run_scan
-from driftwarden.cli.lookup.selectors import scan_for_findings
+from driftwarden.cli.lookup.selectors import scan_whole_stack
 from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
 from driftwarden.cli.options import list_scan_arguments
@@ -210,7 +210,7 @@ def _explain_resource(
         settings = build_scan_settings(source, rules, bucket)
         logical_id = stored.logical_id or name
         if is_finding_id(logical_id):  # No scanner has stored this finding.
-            findings = scan_for_findings(source, stack.ref, settings)
+            findings = scan_whole_stack(source, stack.ref, settings).findings
             logical_ids = {finding.id: finding.logical_id for finding in findings}
             name = complete_id(name, logical_ids)
             logical_id = logical_ids[name]

@@ -43,6 +43,7 @@ def request_revert(options: RequestOptions) -> int:
     lines = []
     if "account" in response:
         lines.append(f"Stack {response['stack']} in {response['region']} of account {response['account']}")
+    lines += response.get("skipped", ())
     if response["outcome"] == "nothingToRevert":
         lines.append("Nothing to revert: AWS has the expected values.")
     elif response["outcome"] == "alreadyOpen":

@@ -52,7 +52,7 @@ class StatusOptions(ScannerDataOptions, FormatOptions):
     cls=DocumentedCommand,
     examples={
         "status --severity high --owner payments": "List one team's high and critical findings",
-        "status --interactive": "Respond to one finding at a time",
+        "status --interactive": "Respond to one edit at a time",
         "status 'Shop-*' --all --verbose": "Show everything about some stacks",
         "status --format html -o drift-report/": "Save the findings as web pages",
     },

@@ -1,0 +1,93 @@
+"""An id is skipped only if its finding is known to be closed, and another id remains."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime
+
+import pytest
+
+from driftwarden.core.errors import UsageError
+from driftwarden.core.findings import Gap, RedactedResource, StackReport, Suppression, SuppressionKind
+from driftwarden.core.model import NotComparedCause, Severity, SeverityLevel
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.parts import Timeline
+from driftwarden.scan.evaluate.skipped_ids import list_skipped_ids
+from tests.support.scanners import REF, make_record, scan_offline
+
+NOW = datetime(2026, 3, 1, tzinfo=UTC)
+ENDED = "0123456789ab-0123456789abcdef01234567"
+UNKNOWN = "0123456789ab-fedcba9876543210fedcba98"
+
+
+@pytest.fixture
+def report() -> StackReport:
+    """The report of a queue with two findings."""
+    record = make_record("SQS::Queue", {"DelaySeconds": 0, "VisibilityTimeout": 30})
+    return scan_offline((record, {"DelaySeconds": 5, "VisibilityTimeout": 90}))[0]
+
+
+def make_history(report: StackReport, state: FindingState = FindingState.NEW) -> FindingHistory:
+    """Return a history with the finding `ENDED`, which the report lacks."""
+    tracked = TrackedFinding(
+        key="k",
+        masked_id=ENDED,
+        logical_id=report.findings[0].logical_id,
+        type="AWS::SQS::Queue",
+        path="Policy",
+        state=state,
+        severity=Severity(level=SeverityLevel.HIGH, rule="", reason=""),
+        live_hash="00",
+        timeline=Timeline(first_seen=NOW, last_seen=NOW, since=NOW),
+    )
+    return FindingHistory.from_ref(REF).model_copy(update={"findings": [tracked], "updated_at": NOW})
+
+
+def skip(report: StackReport, history: FindingHistory | None, *ids: str) -> list[str]:
+    return [item.id for item in list_skipped_ids(ids, report, lambda: history, skips_suppressed=True)]
+
+
+def test_finding_that_the_scan_no_longer_finds_is_skipped_only_beside_another(report: StackReport) -> None:
+    assert skip(report, make_history(report), ENDED, report.findings[0].id) == [ENDED]
+    assert skip(report, make_history(report), ENDED, ENDED) == []
+    assert skip(report, None, ENDED, UNKNOWN) == []
+
+
+def test_unknown_or_mistyped_id_is_not_skipped(report: StackReport) -> None:
+    first, second = (finding.id for finding in report.findings)
+    assert skip(report, make_history(report), UNKNOWN, first) == []
+    assert skip(report, None, f"{second[:-2]}00", first) == []
+    with pytest.raises(UsageError, match="cut off"):
+        skip(report, None, ENDED[:-9], first)
+
+
+def test_open_finding_that_was_not_compared_is_not_skipped(report: StackReport) -> None:
+    ids = (ENDED, report.findings[0].id)
+    (resource,) = report.resources
+    unread = replace(
+        report, resources=(RedactedResource(replace(resource, cause=NotComparedCause.READ_FAILED)),)
+    )
+    with_gap = replace(
+        report, resources=(RedactedResource(replace(resource, gaps=(Gap(path=("Policy",)),))),)
+    )
+    assert skip(unread, None, *ids) == []
+    assert skip(unread, make_history(report), *ids) == []
+    assert skip(with_gap, make_history(report), *ids) == []
+    assert skip(unread, make_history(report, FindingState.RESOLVED), *ids) == [ENDED]
+
+
+@pytest.mark.parametrize(
+    ("suppression", "is_skipped"),
+    [
+        (Suppression(kind=SuppressionKind.ACCEPTANCE), True),
+        (Suppression(kind=SuppressionKind.RULE), True),
+        (Suppression(kind=SuppressionKind.RULE, author="Release"), False),
+        (Suppression(kind=SuppressionKind.OTHER_STACK), False),
+    ],
+)
+def test_suppressed_finding(report: StackReport, suppression: Suppression, *, is_skipped: bool) -> None:
+    first, second = report.findings
+    report = replace(report, findings=(replace(first, suppression=suppression), second))
+    assert skip(report, None, first.id, second.id) == [first.id] * is_skipped
+    assert list_skipped_ids([first.id, second.id], report, lambda: None, skips_suppressed=False) == []
