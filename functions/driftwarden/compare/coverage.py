@@ -66,7 +66,9 @@ def find_gaps(
             if not any(is_within(other, [path]) for other in differing):
                 # A function's code is not returned either, but it can be downloaded.
                 write_only = prop.never_read_back and path[0] != "Code"
-                gaps[path] = Gap(path=path, reason=reason, write_only=write_only)
+                gaps[path] = Gap(
+                    path=path, reason=reason, write_only=write_only, is_unsupported=not prop.never_read_back
+                )
         elif not _is_reported(path, differing) and not _is_implied_by_absence(record, prop, value):
             gaps[path] = Gap(path=path, reason=NOT_RETURNED_REASON, write_only=False)
     return tuple(gaps[path] for path in sorted(gaps, key=str))

@@ -192,6 +192,7 @@ class Gap:
         error_code: AWS's code, if a read failed. Not redacted, and not stored.
         has_reference: Whether it is not fixable, and its reason names a reference that is not resolved.
         write_only: Whether AWS never returns the value, as with a password.
+        is_unsupported: Whether the template declares a value that our reader does not know. Not stored.
         acknowledged_by: The ignore rule that covers a fixable gap, `WITHHELD_BY`, or "".
         potential_severity: How severe an edit at this path could be. Lists of gaps are sorted by it.
     """
@@ -204,6 +205,7 @@ class Gap:
     error_code: str = field(default="", compare=False)
     has_reference: bool = field(default=False, compare=False)
     write_only: bool = field(default=False, compare=False)
+    is_unsupported: bool = field(default=False, compare=False)
     acknowledged_by: str = ""
     potential_severity: SeverityLevel = field(default=SeverityLevel.MEDIUM, compare=False)
 

@@ -12,7 +12,7 @@ from functools import partial
 
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, SeverityLevel
-from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedChange, PlannedRemoval
+from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedChange, PlannedRemoval, RefusalStep
 from driftwarden.remediation.model.plan import (
     PlanContent,
     PlannedResource,
@@ -138,8 +138,10 @@ def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item:
     if isinstance(item, PlannedRemoval) and item.cannot:
         kind = RefusalKind.REFUSED
         reason = item.cannot
+        next_step = item.next_step
     else:
         kind = RefusalKind.LEFT_ALONE
+        next_step = RefusalStep.IN_REASON
         finding = plan.get_finding_id(entry.logical_id, item.path)
         if why := item.safeguard or item.concern:
             reason = f"left out because {why}; to revert it, request the finding {finding}"
@@ -159,6 +161,7 @@ def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item:
         construct_path=entry.construct_path,
         kind=kind,
         reason=reason,
+        next_step=next_step,
         changes=(PlannedChange.model_validate(fields),),
         left_alone=(),
     )

@@ -101,6 +101,13 @@ def apply_settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     return apply
 
 
+def test_missing_permission_is_refused_with_the_command_for_the_finding(cloud: Cloud) -> None:
+    empty_instance_profile(cloud)
+    why = request_offer(cloud)
+    assert find_command(why, "drift")[:2] == ["drift", *cloud.get_offered_ids()]
+    assert "Unless a reason names another step" not in why
+
+
 def test_printed_settings_allow_the_role_of_an_instance_profile(cloud: Cloud, apply_settings: Any) -> None:
     empty_instance_profile(cloud)
     grants = apply_settings(request_offer(cloud))

@@ -32,6 +32,7 @@ def make_refusal(name: str, **overrides: Any) -> dict[str, Any]:
         "physicalId": f"arn:{name}",
         "kind": "deleted",
         "reason": "the resource was deleted; deploy the stack",
+        "nextStep": "inReason",
         "changes": [],
         "leftAlone": [],
         **overrides,

@@ -9,6 +9,7 @@ import pytest
 from driftwarden.compare.coverage import NOT_RETURNED_REASON, UNSUPPORTED_REASON, WRITE_ONLY_REASON, find_gaps
 from driftwarden.core.model import ResourceState
 from tests.support.compare.deployed import Diff
+from tests.support.scanners import make_record
 
 
 def get_reasons(kind: str, declared: Any, live: Any, captured: Any = None) -> dict[tuple[Any, ...], str]:
@@ -118,3 +119,12 @@ def test_login_profile_is_compared_without_its_password(
     template = {"UserName": "ann", "LoginProfile": {"Password": "x", "PasswordResetRequired": reset}}
     result = diff("AWS::IAM::User", template, {"UserName": "ann", "LoginProfile": live}, observed=captured)
     assert bool(result.changes) is drifted
+
+
+def test_only_a_value_that_the_reader_lacks_is_unsupported() -> None:
+    record = make_record("IAM::User", {"NextYearsFlag": True, "LoginProfile": {"Password": "a"}})
+    gaps = find_gaps(record, {"LoginProfile": {}})
+    assert [(gap.path[0], gap.is_unsupported) for gap in gaps] == [
+        ("LoginProfile", False),
+        ("NextYearsFlag", True),
+    ]

@@ -302,7 +302,7 @@ def test_restart_is_marked_in_the_subject_and_under_its_write() -> None:
     assert "REOPENS" not in text
 
 
-@pytest.mark.parametrize(("kind", "has_step"), [("updateNotSupported", True), ("leftAlone", False)])
-def test_refusal_beside_a_write_says_what_to_do(kind: str, has_step: bool) -> None:
-    text = render_request(make_document(make_step(), make_refusal("Events") | {"kind": kind}))
+@pytest.mark.parametrize(("step", "has_step"), [("byHand", True), ("inReason", False), ("ownRevert", False)])
+def test_refusal_beside_a_write_says_what_to_do(step: str, has_step: bool) -> None:
+    text = render_request(make_document(make_step(), make_refusal("Events", nextStep=step)))
     assert ("undo such an edit by hand, or accept it" in text) is has_step

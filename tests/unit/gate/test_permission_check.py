@@ -33,7 +33,8 @@ def check(
         patch(f"{MODULE}.list_possible_access", return_value={"Name": possible}),
     ):
         # A copy has no cached properties from another row.
-        return check_access(replace(grants), update, str), update.warnings
+        blocker = check_access(replace(grants), update, str)
+    return blocker.reason if blocker else "", update.warnings
 
 
 @table(

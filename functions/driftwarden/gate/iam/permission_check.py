@@ -17,6 +17,8 @@ from driftwarden.core.installation import advise_additions
 from driftwarden.gate.iam.admin_roles import find_admin_role
 from driftwarden.gate.iam.arn_formats import WILDCARD
 from driftwarden.gate.iam.pass_role import list_service_principals
+from driftwarden.remediation.model.items import RefusalStep
+from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.permissions.actions import list_default_types
 from driftwarden.remediation.permissions.required_access import (
     Access,
@@ -24,11 +26,10 @@ from driftwarden.remediation.permissions.required_access import (
     list_required_access,
 )
 from driftwarden.remediation.permissions.write_permissions import PASS_ROLE, list_revert_role_actions
+from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.spec.warnings import UpdateWarning
 
-OWN_REVERT_COMMAND: Final = "driftwarden drift ID --revert"
-"""A refused request replaces this with the command for its findings."""
 _SESSION_DENIAL: Final = "no session policy allows"
 
 
@@ -64,10 +65,10 @@ class RevertGrants:
         return {action for action in actions if action.lower() not in self.actions}
 
 
-def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[str], str]) -> str:
+def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[str], str]) -> Blocker | None:
     """Return why the role is certain to deny a dry run's requests, and what to do instead.
 
-    If there is no such reason, return "" and add a warning to `update` for each denial that is possible.
+    If there is no such reason, return None and add a warning to `update` for each denial that is possible.
     """
 
     def advise_settings(access: Access) -> str:
@@ -79,23 +80,20 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
 
     required = list_required_access(update, grants.find_missing)
     if role := find_admin_role(update, required.roles):
-        return f"a revert never changes or passes the administrative role {redact(role)}; {RESTORE_BY_HAND}"
+        reason = f"a revert never changes or passes the administrative role {redact(role)}; {RESTORE_BY_HAND}"
+        return Blocker(RefusalKind.REFUSED, reason)
     if patterns := sorted(action for action in required.actions if WILDCARD in action):
-        return (
-            f"this change needs {', '.join(patterns)}, which no setting can allow the deployment; "
-            f"use your own permissions with `{OWN_REVERT_COMMAND}`"
-        )
+        reason = f"this change needs {', '.join(patterns)}, which no setting can allow the deployment"
+        return Blocker(RefusalKind.REFUSED, reason, RefusalStep.OWN_REVERT)
     if fix := advise_settings(required):
-        return (
-            f"the deployment is not allowed to make this change; {fix}, or use your own "
-            f"permissions with `{OWN_REVERT_COMMAND}`"
-        )
+        reason = f"the deployment is not allowed to make this change; {fix}"
+        return Blocker(RefusalKind.REFUSED, reason, RefusalStep.OWN_REVERT)
 
     for name, access in list_possible_access(update).items():
         if fix := advise_settings(access):
             text = f"the deployment may not be allowed to set {name}; if it is denied, {fix}"
             update.warnings.append(UpdateWarning(text, tuple(name.split("."))))
-    return ""
+    return None
 
 
 def advise_on_denial(grants: RevertGrants, action: str, message: str) -> str:

@@ -11,8 +11,8 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.grouping import group_by
 from driftwarden.gate.messages.fields import MARK_KEYS
-from driftwarden.gate.messages.refusals import has_advice
 from driftwarden.gate.messages.text import format_action, parse_resource_fields, render_omitted, render_write
+from driftwarden.remediation.model.items import RefusalStep
 
 _UNCHANGED_LABELS: Final = {
     "preserved": "tags that AWS services wrote",
@@ -93,7 +93,7 @@ def _render_refusals(payload: dict[str, Any]) -> Iterator[str]:
         yield f"NOT REVERTED: {parse_resource_fields(entry)}: {entry['reason']}"
         yield from (f"    {finding}" for finding in entry["findings"])
     yield from render_omitted(payload, "refused", "the plan")
-    if not all(has_advice(entry["kind"], entry["reason"]) for entry in payload["refused"]):
+    if any(entry["nextStep"] == RefusalStep.BY_HAND for entry in payload["refused"]):
         yield "Unless a reason names another step, undo such an edit by hand, or accept it."
 
 

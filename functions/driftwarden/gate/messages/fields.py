@@ -184,7 +184,8 @@ def _build_refused_entry(resource: RefusedResource, max_items: int) -> dict[str,
         **_build_id_fields(resource),
         "kind": resource.kind.value,
         "findings": truncate_list(findings, max_items),
-        "reason": shorten(resource.reason, MAX_TEXT_LENGTH),
+        "reason": shorten(resource.reason, MAX_TEXT_LENGTH) + resource.format_next_step(),
+        "nextStep": resource.next_step.value,
     }
 
 

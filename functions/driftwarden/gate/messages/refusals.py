@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
 
-from driftwarden.core.advice import REPLACE_LEAKED_KEY, format_cli_command
-from driftwarden.gate.iam.permission_check import OWN_REVERT_COMMAND
-from driftwarden.remediation.model.plan import RefusalKind, RefusedResource
+from driftwarden.core.advice import format_cli_command
+from driftwarden.remediation.model.items import RefusalStep
+from driftwarden.remediation.model.plan import ANY_OWN_REVERT, RefusedResource
 from driftwarden.reports.stack_commands import StackCommands
-
-_KINDS_WITH_ADVICE: Final = (RefusalKind.DELETED, RefusalKind.LEFT_ALONE, RefusalKind.NOT_COMPARED)
 
 
 def add_next_steps(
@@ -25,19 +22,17 @@ def add_next_steps(
         commands: Builds the commands for the stack.
     """
     details = format_cli_command(commands.deployment, "status", commands.ref.name)
+    own_revert = ANY_OWN_REVERT
     if ids:
-        why = why.replace(OWN_REVERT_COMMAND, commands.format_revert_of_ids(ids))
+        own_revert = commands.format_revert_of_ids(ids)
         details = format_cli_command(commands.deployment, "explain", ids[0])
-    if all(has_advice(item.kind, item.reason) for item in refused):
+
+    steps = list(dict.fromkeys(item.format_next_step(own_revert) for item in refused))
+    if any(item.next_step is RefusalStep.BY_HAND for item in refused):
+        steps.append(
+            f". Unless a reason names another step, review the edit with `{details}`, and then undo it in "
+            "the AWS console or CLI, or accept it"
+        )
+    if not any(steps):
         return why
-    return (
-        f"{why.rstrip('.')}. Unless a reason names another step, review the edit with `{details}`, and then "
-        "undo it in the AWS console or CLI, or accept it"
-    )
-
-
-def has_advice(kind: str, reason: str) -> bool:
-    """Return whether a reason is known to end with a step. A type's own reasons often state only a fact."""
-    return kind in _KINDS_WITH_ADVICE or any(
-        advice in reason for advice in (OWN_REVERT_COMMAND, REPLACE_LEAKED_KEY)
-    )
+    return why.rstrip(".") + "".join(steps)

@@ -117,7 +117,8 @@ class Replanner:
         if planned:
             return planned.desired
         if refusal := approved.find_refusal(refusals):
-            raise PlanNotApplicable(_STATUS_BY_REFUSAL[refusal.kind], refusal.reason)
+            reason = refusal.reason + refusal.format_next_step()
+            raise PlanNotApplicable(_STATUS_BY_REFUSAL[refusal.kind], reason)
         return unchanged
 
     def _plan_removal(self) -> ResolvedRemoval | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import StrEnum
 from typing import Any, NamedTuple, Self
 
 from pydantic import Field, PrivateAttr
@@ -202,11 +203,26 @@ class PlannedChange(PlanItem):
     """
 
 
+class RefusalStep(StrEnum):
+    """The next step for a value that is not reverted.
+
+    Attributes:
+        IN_REASON: The reason of the refusal ends with it.
+        OWN_REVERT: Only the deployment lacks a permission, so revert it with your own.
+        BY_HAND: Undo the edit by hand, or accept it. A type's own reason can name another step.
+    """
+
+    IN_REASON = "inReason"
+    OWN_REVERT = "ownRevert"
+    BY_HAND = "byHand"
+
+
 class RemovalMethod(NamedTuple):
     """How a value is removed and with what consequences, or why it cannot be."""
 
     how: str = ""
     cannot: str = ""
+    next_step: RefusalStep = RefusalStep.BY_HAND
     warnings: tuple[UpdateWarning, ...] = ()
     effects: tuple[str, ...] = ()
 
@@ -214,9 +230,10 @@ class RemovalMethod(NamedTuple):
 class PlannedRemoval(PlanItem):
     """One undeclared value, with the removal method (`how`) or the reason it must stay (`cannot`).
 
-    `to` is given if the earlier or initial value takes its place.
+    `to` is given if the earlier or initial value takes its place. `nextStep` goes with `cannot`.
     """
 
     how: str
     cannot: str
+    next_step: RefusalStep = RefusalStep.BY_HAND
     warnings: tuple[str, ...]

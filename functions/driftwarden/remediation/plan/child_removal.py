@@ -35,7 +35,7 @@ def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRu
     update.read_context.responses["child"] = addition.child
     run = runner.run_writer(update, partial(send_removal, removal))
     if run.blocker:
-        return RemovalMethod(cannot=run.blocker.reason)
+        return run.blocker.to_removal()
 
     how = " and ".join(run.operations)
     if removal.has_dependents:

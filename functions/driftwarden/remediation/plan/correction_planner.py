@@ -143,15 +143,16 @@ class CorrectionPlanner:
             if not blocker:
                 break
             last = remaining.pop()
-            refused[last] = RemovalMethod(cannot=f"together with the other removals, {blocker.reason}")
+            reason = f"together with the other removals, {blocker.reason}"
+            refused[last] = blocker._replace(reason=reason).to_removal()
         return refused
 
     def _build_attempt(
         self, correction: ValueRemoval | ValueReplacement, trial: _Trial, how: str
     ) -> RemovalAttempt:
         redact = self.baseline.redactor.redact_text
-        if trial.run.blocker:
-            return RemovalAttempt(RemovalMethod(cannot=redact(trial.run.blocker.reason)), correction)
+        if blocker := trial.run.blocker:
+            return RemovalAttempt(blocker._replace(reason=redact(blocker.reason)).to_removal(), correction)
 
         complete = add_dependents(self.record.resource_type, trial.desired, self.live)
         return RemovalAttempt(

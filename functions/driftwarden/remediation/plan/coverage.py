@@ -18,7 +18,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.model.items import ItemKey
+from driftwarden.remediation.model.items import ItemKey, RefusalStep
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind, ScopeWarning, sort_by_severity
 from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.plan.items import ItemBuilder
@@ -33,6 +33,7 @@ from driftwarden.remediation.plan.partners import (
 from driftwarden.remediation.plan.selection import PlanIndex
 from driftwarden.remediation.plan.step import build_refusal
 from driftwarden.remediation.safeguards.replacements import list_alternatives, list_suppliers
+from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.reports.display import format_location
 from driftwarden.scan.stack import StackScanDetails
 
@@ -241,8 +242,8 @@ def add_unplanned_findings(plan: PlanContent, scan: StackScanDetails) -> PlanCon
             differences
         )
         resource = resources[result.record.logical_id]
-        reason = _explain_unplanned(findings)
-        refused.append(build_refusal(resource, resource.physical_id, RefusalKind.LEFT_ALONE, reason, items))
+        blocker = Blocker(RefusalKind.LEFT_ALONE, _explain_unplanned(findings), RefusalStep.IN_REASON)
+        refused.append(build_refusal(resource, resource.physical_id, blocker, items))
     plan = plan.model_copy(update={"refused": sort_by_severity(refused)})
     halves = _warn_of_partners(_list_unplanned_partners(scan, index), scan, index)
     return _add_warnings(plan, (*halves, *_warn_of_linked(scan, index)))

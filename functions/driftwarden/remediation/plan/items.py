@@ -146,6 +146,7 @@ class ItemBuilder:
         reasons: Sequence[Reason] = ()
         if method.cannot:
             fields = self._describe_drift(finding) | self._describe_dependents(dependents)
+            fields["next_step"] = method.next_step
             # The quarantine of a leaked key is never removed. Someone may do that by hand, so show the risks.
             if finding.severity.is_leaked_key:
                 reasons = assess_write(self._checks, write, (), is_removal=True).reasons

@@ -18,8 +18,9 @@ from typing import Final
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import GateError, log_internal_error
-from driftwarden.core.findings import ExpectedFrom
+from driftwarden.core.findings import ExpectedFrom, ResourceResult
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, PropertyPath
+from driftwarden.remediation.model.items import RefusalStep
 from driftwarden.remediation.model.plan import (
     PlanContent,
     PlannedResource,
@@ -82,7 +83,7 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
     removals: list[RemovableResource] = []
     risks: list[PlanRisk] = []
     refused = [
-        build_refusal(resource, "", RefusalKind.NOT_COMPARED, resource.reason)
+        build_refusal(resource, "", _explain_not_compared(resource))
         for resource in stack_scan.report.resources
         if resource.cause in (NotComparedCause.UNREADABLE_RECORD, NotComparedCause.UNREADABLE_MAP)
     ]
@@ -138,7 +139,8 @@ def plan_resource(
     # `prepare_recreation` has given a baseline to each deleted resource that can be put back.
     if resource.outcome is Outcome.DELETED and result.resolved_baseline is None:
         advice = format_deletion_advice(scanner.state.ref, record.resource_type)
-        return None, [refuse(RefusalKind.DELETED, f"the resource was deleted. {advice}")]
+        reason = f"the resource was deleted. {advice}"
+        return None, [refuse(Blocker(RefusalKind.DELETED, reason, RefusalStep.IN_REASON))]
 
     checks = ResourceChecks(result, scanner, settings.only, settings.compare_snapshot)
     selected = _iter_selected(result, scanner, settings, paths)
@@ -149,13 +151,13 @@ def plan_resource(
 
     refusals = []
     for blocker, items in by_blocker.items():
-        refusals.append(refuse(blocker.kind, blocker.reason, ItemBuilder(checks).build_refused(items)))
+        refusals.append(refuse(blocker, ItemBuilder(checks).build_refused(items)))
     if resource.outcome is Outcome.NOT_COMPARED:
-        refusals.append(refuse(RefusalKind.NOT_COMPARED, resource.reason))
+        refusals.append(refuse(_explain_not_compared(resource)))
     if baseline is None or not writable:
         return None, refusals
     if baseline.cause is NotComparedCause.REFUSED:
-        return None, [refuse(RefusalKind.UNRESOLVABLE, baseline.reason), *refusals]
+        return None, [refuse(Blocker(RefusalKind.UNRESOLVABLE, baseline.reason)), *refusals]
 
     try:
         planner = StepPlanner(written_copies, baseline, writable, physical_id, checks)
@@ -167,8 +169,12 @@ def plan_resource(
         )
         reason = f"a value has an unexpected shape ({fault}); {RESTORE_BY_HAND}"
         step = None
-        blocked = [refuse(RefusalKind.REFUSED, reason)]
+        blocked = [refuse(Blocker(RefusalKind.REFUSED, reason))]
     return step, [*blocked, *refusals]
+
+
+def _explain_not_compared(resource: ResourceResult) -> Blocker:
+    return Blocker(RefusalKind.NOT_COMPARED, resource.reason, RefusalStep.IN_REASON)
 
 
 def _iter_selected(
@@ -220,8 +226,8 @@ def _find_blocker(difference: Difference, checks: ResourceChecks) -> Blocker | N
     """Return why a difference cannot be reverted, whatever the resource's type."""
     result = checks.result
     scanner = checks.scanner
-    if reason := find_standing_refusal(difference):
-        return Blocker(RefusalKind.REFUSED, reason)
+    if blocker := find_standing_refusal(difference):
+        return blocker
 
     if not difference.revertible:
         reason = _UNRECORDED_REASON

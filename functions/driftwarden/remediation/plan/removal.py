@@ -28,8 +28,14 @@ from driftwarden.core.model import ABSENT, PropertyPath, StackState
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.model.hashes import compute_drift_hashes, compute_live_hash
-from driftwarden.remediation.model.items import RemovalMethod
-from driftwarden.remediation.model.plan import PlannedResource, PlanRisk, RemovableResource, sort_by_severity
+from driftwarden.remediation.model.items import RefusalStep, RemovalMethod
+from driftwarden.remediation.model.plan import (
+    PlannedResource,
+    PlanRisk,
+    RefusalKind,
+    RemovableResource,
+    sort_by_severity,
+)
 from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.plan.child_removal import plan_child_removal
 from driftwarden.remediation.plan.correction_planner import CorrectionPlanner, RemovalAttempt
@@ -38,7 +44,7 @@ from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal
 from driftwarden.remediation.safeguards.target_values import choose_target, has_replacement
 from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.remediation.write.dry_run import AccessCheck, DryRunner
+from driftwarden.remediation.write.dry_run import AccessCheck, Blocker, DryRunner
 from driftwarden.remediation.write.scope import is_removal
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -98,13 +104,14 @@ def _iter_undeclared(result: ResourceScanResult, scanner: ResourceScanner) -> It
             yield item
 
 
-def find_standing_refusal(difference: Difference) -> str:
-    """Return why no revert of this stack undoes a difference, or ""."""
+def find_standing_refusal(difference: Difference) -> Blocker | None:
+    """Return why no revert of this stack undoes a difference, if none does."""
     if difference.severity and difference.severity.is_leaked_key:
-        return REPLACE_LEAKED_KEY
+        return Blocker(RefusalKind.REFUSED, REPLACE_LEAKED_KEY, RefusalStep.IN_REASON)
     if difference.owner_stack:
-        return f"stack {difference.owner_stack} declares it; revert that stack"
-    return ""
+        reason = f"stack {difference.owner_stack} declares it; revert that stack"
+        return Blocker(RefusalKind.REFUSED, reason, RefusalStep.IN_REASON)
+    return None
 
 
 def find_removal_blocker(result: ResourceScanResult, state: StackState) -> str:
@@ -169,9 +176,6 @@ class _RemovalPlanner:
 
     def _find_refusal(self, difference: Difference, checks: ResourceChecks) -> str:
         """Return why a value must not be removed by any method, or ""."""
-        if reason := find_standing_refusal(difference):
-            return reason
-
         target = difference
         if not has_replacement(difference):
             target = replace(difference, expected=ABSENT)
@@ -188,6 +192,8 @@ class _RemovalPlanner:
 
     def _plan_value(self, difference: Difference, checks: ResourceChecks) -> RemovalAttempt:
         """Refuse the removal of a value, or plan the first method that applies."""
+        if blocker := find_standing_refusal(difference):
+            return RemovalAttempt(blocker.to_removal())
         if reason := self._find_refusal(difference, checks):
             return RemovalAttempt(RemovalMethod(cannot=reason))
 

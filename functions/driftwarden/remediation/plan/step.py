@@ -22,7 +22,7 @@ from driftwarden.core.model import Outcome, Properties, PropertyPath
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.remediation.model.hashes import compute_drift_hashes, compute_live_hash
-from driftwarden.remediation.model.items import PlannedChange
+from driftwarden.remediation.model.items import PlannedChange, RefusalStep
 from driftwarden.remediation.model.plan import (
     PlannedResource,
     PlanRisk,
@@ -152,30 +152,31 @@ class StepPlanner:
 
     def _refuse_lost_masks(self, draft: _UpdateDraft) -> RefusedResource | None:
         """Refuse the whole resource, as cdkd does, if a masked expected value has no live value to keep."""
-        reason = _join_reasons(
+        blockers = [
             draft.blockers[str(path[0])]
             for path in draft.desired.unrecoverable
             if get_nested_value(self.baseline.display_values, path) == MASK
-        )
-        if not reason:
+        ]
+        if not blockers:
             return None
-        return self._refuse(draft, RefusalKind.UNRESOLVABLE, reason, self.differences)
+        return self._refuse(draft, _join_blockers(RefusalKind.UNRESOLVABLE, blockers), self.differences)
 
     def _refuse_resource(self, draft: _UpdateDraft) -> RefusedResource:
         """Build one refusal with all reasons why nothing is written."""
         if blockers := draft.blockers.values():
             kind = min((blocker.kind for blocker in blockers), key=_REFUSAL_PRIORITY.index)
-            return self._refuse(draft, kind, _join_reasons(blockers), self.differences)
+            return self._refuse(draft, _join_blockers(kind, blockers), self.differences)
         reason = self._explain_empty_update(draft.desired)
-        return self._refuse(draft, RefusalKind.LEFT_ALONE, reason, self.differences)
+        blocker = Blocker(RefusalKind.LEFT_ALONE, reason, RefusalStep.IN_REASON)
+        return self._refuse(draft, blocker, self.differences)
 
     def _iter_property_refusals(self, draft: _UpdateDraft) -> Iterator[RefusedResource]:
         for kind in _REFUSAL_PRIORITY:
             names = sorted(name for name, blocker in draft.blockers.items() if blocker.kind is kind)
             if names:
-                reason = _join_reasons(draft.blockers[name] for name in names)
+                joined = _join_blockers(kind, (draft.blockers[name] for name in names))
                 refused = [item for item in self.differences if item.property_paths[0][0] in names]
-                yield self._refuse(draft, kind, reason, refused)
+                yield self._refuse(draft, joined, refused)
 
     def _build_step(self, draft: _UpdateDraft, runner: DryRunner) -> ResolvedStep:
         desired = draft.desired
@@ -250,13 +251,12 @@ class StepPlanner:
         )
 
     def _refuse(
-        self, draft: _UpdateDraft, kind: RefusalKind, reason: str, differences: Iterable[Difference]
+        self, draft: _UpdateDraft, blocker: Blocker, differences: Iterable[Difference]
     ) -> RefusedResource:
         changes = self.builder.build_refused(differences)
         left_alone = self._redact_all(draft.desired.possible_defaults)
-        return build_refusal(
-            self.result.resource, self.physical_id, kind, self._redact(reason), changes, left_alone
-        )
+        redacted = blocker._replace(reason=self._redact(blocker.reason))
+        return build_refusal(self.result.resource, self.physical_id, redacted, changes, left_alone)
 
     def _redact_all(self, texts: Iterable[str]) -> tuple[str, ...]:
         return tuple(map(self._redact, texts))
@@ -271,15 +271,17 @@ def _list_left_alone(update: CompleteUpdate) -> list[str]:
     return [path for path in update.desired.possible_defaults if not f"{path}.".startswith(changed)]
 
 
-def _join_reasons(blockers: Iterable[Blocker]) -> str:
-    return "; ".join(dict.fromkeys(reason for _, reason in blockers))
+def _join_blockers(kind: RefusalKind, blockers: Iterable[Blocker]) -> Blocker:
+    """Return one blocker with all reasons. A command follows the last, so the reasons with one are last."""
+    ordered = sorted(blockers, key=lambda blocker: blocker.next_step is RefusalStep.OWN_REVERT)
+    reasons = dict.fromkeys(blocker.reason for blocker in ordered)
+    return Blocker(kind, "; ".join(reasons), ordered[-1].next_step)
 
 
 def build_refusal(
     resource: ResourceResult,
     physical_id: str,
-    kind: RefusalKind,
-    reason: str,
+    blocker: Blocker,
     changes: tuple[PlannedChange, ...] = (),
     left_alone: tuple[str, ...] = (),
 ) -> RefusedResource:
@@ -289,8 +291,9 @@ def build_refusal(
         type=resource.resource_type,
         physical_id=physical_id,
         construct_path=resource.construct_path,
-        kind=kind,
-        reason=reason,
+        kind=blocker.kind,
+        reason=blocker.reason,
+        next_step=blocker.next_step,
         changes=changes,
         left_alone=left_alone,
     )

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.coverage import UNSUPPORTED_REASON, find_gaps
+from driftwarden.compare.coverage import find_gaps
 from driftwarden.compare.differ.autoscaling import get_autoscaled_paths, is_element_scaled
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
@@ -49,9 +49,8 @@ def _find_unreadable(
 ) -> dict[str, Blocker]:
     """Find the properties whose write would overwrite or remove a value that cannot be read yet."""
     blockers = {}
-    # Only the gaps for values that the reader does not support matter.
     for gap in find_gaps(record, live):
-        if gap.reason != UNSUPPORTED_REASON:
+        if not gap.is_unsupported:
             continue
         reason = f"the update would also replace {format_path(gap.path)}, and {gap.reason}; {RESTORE_BY_HAND}"
         for name in sorted(desired.drifted):

@@ -234,9 +234,9 @@ def _render_step(
 def _render_refusal(ref: StackRef, refusal: RefusedResource) -> Iterator[StyledLine]:
     glyph = _GLYPHS.get(refusal.kind, "✗")
     verdict = "left alone" if refusal.kind is RefusalKind.LEFT_ALONE else "could not revert"
-    advice = ""
+    advice = refusal.format_next_step()
     if refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED:
-        advice = f". {format_replace_advice(ref)}"
+        advice += f". {format_replace_advice(ref)}"
     name = f"{escape_controls(ref.name)}/{format_resource(refusal.logical_id, refusal.type)}"
     yield StyledLine(f"  {glyph} {name}: {verdict} — {escape_controls(refusal.reason)}{advice}", "warn")
     yield from _render_edits(refusal.resource_name, refusal.changes, None, _render_refused)

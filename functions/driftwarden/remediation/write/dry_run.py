@@ -11,6 +11,7 @@ from typing import NamedTuple, TypeAlias
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import ReadError, UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ABSENT, Properties
+from driftwarden.remediation.model.items import RefusalStep, RemovalMethod
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
@@ -24,15 +25,21 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import ResolvedBaseline, redact_request_values
 from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
-AccessCheck: TypeAlias = Callable[[UpdateContext, Callable[[str], str]], str]
-"""Given a finished dry run and a redactor, returns why IAM will deny it, or "". It can add warnings."""
-
 
 class Blocker(NamedTuple):
     """Why a value cannot be written."""
 
     kind: RefusalKind
     reason: str
+    next_step: RefusalStep = RefusalStep.BY_HAND
+
+    def to_removal(self) -> RemovalMethod:
+        """Return the refusal of a removal that this blocks."""
+        return RemovalMethod(cannot=self.reason, next_step=self.next_step)
+
+
+AccessCheck: TypeAlias = Callable[[UpdateContext, Callable[[str], str]], Blocker | None]
+"""Given a finished dry run and a redactor, returns why IAM will deny it, if so. It can add warnings."""
 
 
 class DryRun(NamedTuple):
@@ -91,7 +98,7 @@ class DryRunner:
         if self._check_access:
             denial = self._check_access(update, redact)
             if denial:
-                return DryRun(blocker=Blocker(RefusalKind.REFUSED, denial))
+                return DryRun(blocker=denial)
 
         operations = dict.fromkeys(request.operation for request in update.requests)
         redactor = self._baseline.redactor

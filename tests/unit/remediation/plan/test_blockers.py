@@ -62,7 +62,7 @@ def test_scaled_capacity_of_a_table_is_refused() -> None:
     siblings = [build_scaling_target("table/it", "table")]
     reason = "ProvisionedThroughput.ReadCapacityUnits is set by scaling, which a revert would undo"
     assert list_blockers("DynamoDB::Table", build_throughput(20), build_throughput(5), siblings) == {
-        "ProvisionedThroughput": (RefusalKind.REFUSED, reason)
+        "ProvisionedThroughput": Blocker(RefusalKind.REFUSED, reason)
     }
     assert list_blockers("DynamoDB::Table", build_throughput(20, 2), build_throughput(20), siblings) == {}
 
@@ -90,7 +90,9 @@ def test_only_the_create_only_field_of_an_object_is_refused(field: str, is_refus
     live = {"Name": "orders", "Description": "edited"}
     blockers = list_blockers("Glue::Table", {"TableInput": live}, {"TableInput": live | {field: "declared"}})
     reason = "TableInput.Name can only be set when the resource is created"
-    assert blockers == ({"TableInput": (RefusalKind.UPDATE_NOT_SUPPORTED, reason)} if is_refused else {})
+    assert blockers == (
+        {"TableInput": Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason)} if is_refused else {}
+    )
 
 
 def test_routes_of_a_definition_are_refused_and_other_properties_are_not() -> None:
@@ -129,7 +131,7 @@ def test_refusal_extends_to_a_property_that_cannot_be_sent_alone(
     blockers = list_blockers(kind, live, reverted)
     reason = f"{other}: {operation} sends it together with {refused}, which is refused"
     assert refused in blockers
-    assert blockers.get(other) == ((RefusalKind.REFUSED, reason) if operation else None)
+    assert blockers.get(other) == (Blocker(RefusalKind.REFUSED, reason) if operation else None)
 
 
 @pytest.mark.parametrize(
@@ -148,9 +150,12 @@ def test_refusal_extends_to_a_property_that_cannot_be_sent_alone(
 def test_write_that_may_reset_an_unreadable_value_is_refused(
     monkeypatch: pytest.MonkeyPatch, kind: str, name: str, unreadable: tuple[str, ...], is_refused: bool
 ) -> None:
-    gaps = [Gap(path=unreadable, reason=UNSUPPORTED_REASON), Gap(path=(name,), reason="it is write-only")]
+    gaps = [
+        Gap(path=unreadable, reason=UNSUPPORTED_REASON, is_unsupported=True),
+        Gap(path=(name,), reason="it is write-only"),
+    ]
     monkeypatch.setattr("driftwarden.remediation.safeguards.preconditions.find_gaps", lambda *_: gaps)
-    _, reason = list_blockers(kind, {name: "edited"}, {name: "declared"}).get(name, (None, ""))
+    reason = list_blockers(kind, {name: "edited"}, {name: "declared"}).get(name, (None, ""))[1]
     assert reason.startswith(f"the update would also replace {'.'.join(unreadable)},") is is_refused
     assert is_refused or "would also replace" not in reason
 
@@ -196,7 +201,7 @@ def test_malformed_capacity_is_not_taken_for_a_scaled_one() -> None:
 
 def test_type_without_writes_is_refused() -> None:
     with patch("driftwarden.resources.writability.select_writer", return_value=Mock(writes=())):
-        _, reason = list_blockers("SQS::Queue", {}, {"DelaySeconds": 1})["DelaySeconds"]
+        reason = list_blockers("SQS::Queue", {}, {"DelaySeconds": 1})["DelaySeconds"].reason
     assert "no write for this resource type" in reason
 
 
@@ -248,4 +253,4 @@ def test_type_without_a_schema_has_no_warnings() -> None:
 def test_children_from_a_definition_are_refused_with_advice() -> None:
     name, children = next(iter(get_type_rules("AWS::ApiGateway::RestApi").defined_children.items()))
     blockers = list_blockers("ApiGateway::RestApi", {}, {name: {"GET /": {}}})
-    assert blockers[name] == (RefusalKind.UPDATE_NOT_SUPPORTED, f"{name}: {children.advice}")
+    assert blockers[name] == Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, f"{name}: {children.advice}")

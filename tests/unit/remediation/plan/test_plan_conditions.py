@@ -14,12 +14,19 @@ from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.core.redacted import PrintedPath
 from driftwarden.remediation.model.items import PlannedChange, PlannedRemoval, RemovalMethod
-from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanRisk, RemovableResource
+from driftwarden.remediation.model.plan import (
+    PlanContent,
+    PlannedResource,
+    PlanRisk,
+    RefusalKind,
+    RemovableResource,
+)
 from driftwarden.remediation.plan.child_removal import plan_child_removal
 from driftwarden.remediation.plan.corrections import ValueRemoval
 from driftwarden.remediation.plan.policy_copies import find_copy_refusal, select_copies
 from driftwarden.remediation.plan.removal import find_removal_blocker, find_standing_refusal
 from driftwarden.remediation.plan.risks import list_plan_warnings
+from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.resources.spec.children import Removal
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import ResolvedBaseline
@@ -147,7 +154,7 @@ def test_removal_does_not_create_the_parent_of_its_value() -> None:
 )
 def test_refusal_that_no_selection_lifts(fields: dict[str, Any], text: str) -> None:
     refusal = find_standing_refusal(Difference(path=("P",), **fields))
-    assert text in refusal
+    assert text in str(refusal)
     assert bool(refusal) is bool(text)
 
 
@@ -175,7 +182,7 @@ REMOVAL = Removal(Mock(), (), "warning")
         ("it holds data", {}, None, "", "it is only reported, because it holds data"),
         (REMOVAL, None, None, "", "its definition could not be read"),
         (replace(REMOVAL, refuse=lambda _: "it is in use"), {}, None, "", "it is in use"),
-        (REMOVAL, {}, Mock(reason="denied"), "", "denied"),
+        (REMOVAL, {}, Blocker(RefusalKind.REFUSED, "denied"), "", "denied"),
     ],
 )
 def test_removal_of_a_child(
