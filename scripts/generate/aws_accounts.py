@@ -16,6 +16,12 @@ _OTHER_LAYER_ACCOUNTS: Final = {
     "https://github.com/aws-powertools/powertools-lambda-python/pull/775": "017000801446",
     "https://docs.aws.amazon.com/powertools/typescript/latest/getting-started/lambda-layers": "094274105915",
     "https://github.com/awslabs/aws-lambda-web-adapter#readme": "041581134020 069767869989 753240598075",
+    # The page's table of regions is `src/config/lambdaLayerArns.js` in aws-otel/aws-otel.github.io.
+    "https://aws-otel.github.io/docs/getting-started/lambda": (
+        "039612877180 152034782359 156041407956 257394471194 313828097273 412664885777 440179912924 "
+        "440180067931 490004653786 595944127152 610118373846 615299751070 713881805771 739275441131 "
+        "746669239226 796973505492 888577020596 904233096616 980416031188 980921751758"
+    ),
     "https://aws-sdk-pandas.readthedocs.io/en/stable/layers.html": (
         "246107603503 258944054355 263840725265 336392948345 406640652441 593833071574 774444163449 "
         "839552336658 941713567376 945386623051 956415814219 982086096842"

@@ -123,7 +123,7 @@ _CODED_RULES: Final = {
         "A Deny or a session policy is removed or narrowed. Medium if a deleted policy only allowed access",
     ),
     "A-DENYALL": (_IDENTITY, "The policy `AWSDenyAll` is attached"),
-    "A-ESC": (_IDENTITY, "A known escalation path is new. Critical if it applies to all resources"),
+    "A-ESC": (_IDENTITY, "A known escalation path is new. Critical on all resources, or every role or user"),
     "A-LEAK": (_IDENTITY, "An `AWSCompromisedKeyQuarantine` policy is attached"),
     "A-LIMIT": (
         _RESOURCE,
@@ -137,8 +137,12 @@ _CODED_RULES: Final = {
     "A-TRUST-ACC": (_TRUST, "The trust policy admits another principal"),
     "A-TRUST-ANY": (_TRUST, "The trust policy admits `*`. High if a condition restricts the callers"),
     "A-TRUST-COND": (_TRUST, "The trust policy loses an external id, MFA or source condition"),
-    "A-TRUST-GONE": (_TRUST, "The trust policy shows the id of a deleted role or user, such as `AROA...`"),
-    "A-TRUST-OIDC": (_TRUST, "The trust policy admits more federated identities"),
+    "A-TRUST-GONE": ("Trust and resource policies", "An id such as `AROA...` replaces an expected ARN"),
+    "A-TRUST-OIDC": (
+        _TRUST,
+        "The trust policy admits more federated identities. High for one named branch of a trusted repository",
+    ),
+    "A-TRUST-TAG": (_TRUST, "Callers who could already assume the role get `sts:TagSession`"),
     "A-USERPOL": ("`IAM::User`", "A policy or grant is added to the user"),
     "A-WIDE": (_IDENTITY, "Another action, resource or managed policy is allowed"),
     "ADD-CHILD": (
@@ -169,6 +173,7 @@ _CODED_RULES: Final = {
     "L-TRAIL-CUT": ("`CloudTrail::*`", "Event selectors change. High if an event is no longer selected"),
     "P-NACL": ("`EC2::NetworkAclEntry`", "An entry changes. High if it allows more or denies less"),
     "P-RES-PUB": (_RESOURCE, "A grant to `*` is new and [public](#public-grants), or becomes public"),
+    "P-RES-SAME": (_RESOURCE, "A live, declared statement covers an added one that is not public"),
     "P-RES-SVC": (_RESOURCE, "A grant to a service loses its source condition"),
     "P-RES-X": (_RESOURCE, "Another principal, action or resource is allowed"),
     "P-S3-POL-R": (_BUCKET, "Anyone may read"),

@@ -17,15 +17,19 @@ from typing import Final
 from driftwarden.compare.severity.access_levels import AccessLevel, find_access_level
 from driftwarden.compare.severity.accounts import find_accounts
 from driftwarden.compare.severity.catalog import get_wording
+from driftwarden.compare.severity.deleted_principals import remove_deleted_ids
 from driftwarden.compare.severity.deny_limits import is_limit
-from driftwarden.compare.severity.escalation import ESCALATION_PATHS, find_new_escalations
+from driftwarden.compare.severity.escalation import (
+    ESCALATION_PATHS,
+    applies_to_every_target,
+    find_new_escalations,
+)
 from driftwarden.compare.severity.exposure import PolicyEdit
 from driftwarden.compare.severity.grants import NARROWER, REMOVED_DENY, classify_grant
 from driftwarden.compare.severity.identity_policies import ESCALATION
 from driftwarden.compare.severity.leaf_ratings import DEFAULT_SEVERITY
 from driftwarden.compare.severity.policies import (
     Statement,
-    applies_to_all_resources,
     find_statements,
     get_actions,
     get_condition_keys,
@@ -63,7 +67,15 @@ _IDENTITIES: Final = {
     "AWS::IAM::Role": "the role",
     "AWS::IAM::User": "the user",
 }
-_LEADING_RULES: Final = ("A-DENY", "A-DENYALL", "A-ESC", "A-LEAK", "A-TRUST-COND", "P-RES-SVC")
+_LEADING_RULES: Final = (
+    "A-DENY",
+    "A-DENYALL",
+    "A-ESC",
+    "A-LEAK",
+    "A-TRUST-COND",
+    "A-TRUST-OIDC",
+    "P-RES-SVC",
+)
 """Like those of critical rules, their titles say more than a name does, and so come first."""
 _LIMITED_CALLERS: Final = "callers who meet a condition"
 _OTHER_CONDITION: Final = " under another condition"
@@ -128,7 +140,8 @@ class _PolicyTitle:
         self._rule = finding.severity.rule
         before = finding.expected if finding.aligned is ABSENT else finding.aligned
         self._edit = PolicyEdit(finding.resource_type, before, finding.live, {})
-        self._added = _find_uncovered_callers(self._edit.live, self._edit.recorded)
+        added = _find_uncovered_callers(self._edit.live, self._edit.recorded)
+        self._added = remove_deleted_ids(added, self._edit.deleted_ids, self._edit.recorded)
         self._removed = _find_uncovered_callers(self._edit.recorded, self._edit.live)
 
     def build(self) -> Summary:
@@ -194,8 +207,9 @@ class _PolicyTitle:
         if self._rule == FOREIGN_ACCOUNT_RULE:
             return self._foreign_account in find_accounts([*get_principals(grant)], "Principal")
         if self._rule == ESCALATION.rule:
-            is_as_wide = applies_to_all_resources(grant) or not _is_critical(self._finding)
-            return is_as_wide and any(matches_action(grant, action) for action in self._escalating_actions)
+            actions = (action for action in self._escalating_actions if matches_action(grant, action))
+            is_critical = _is_critical(self._finding)
+            return any(not is_critical or applies_to_every_target(grant, action) for action in actions)
         if self._rule == "P-RES-X" and is_public(grant):
             return True  # A finding does not show that its resource is in a VPC.
         if self._finding.kind is Kind.ADDITION and is_public(grant):

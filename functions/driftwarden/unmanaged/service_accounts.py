@@ -13,6 +13,7 @@ import re
 from dataclasses import replace
 from typing import Final
 
+from driftwarden.compare.severity.conditions import Comparison, list_conditions
 from driftwarden.compare.severity.policies import Statement, extract_statements
 from driftwarden.compare.severity.unmanaged import SERVICE_ACCOUNT_TRUST
 from driftwarden.core.difference import Difference
@@ -28,7 +29,6 @@ _PROVIDER: Final = re.compile(
 )
 _SERVICE_ACCOUNT: Final = re.compile(r"system:serviceaccount:[a-z0-9-]+:[a-z0-9.-]+")
 """A namespace and a name. It matches no wildcard and no policy variable."""
-_EXACT_OPERATORS: Final = ("StringEquals", "StringLike")
 
 
 def rate_service_accounts(
@@ -67,7 +67,7 @@ def _trusts_one_service_account(statement: Statement, account: str | None) -> bo
     All conditions of a statement must hold, so further ones only narrow it.
     """
     match statement:
-        case {"Principal": {"Federated": [str(arn)], **other_kinds}, "Condition": dict(conditions)}:
+        case {"Principal": {"Federated": [str(arn)], **other_kinds}}:
             provider = _PROVIDER.fullmatch(arn)
         case _:
             return False
@@ -75,8 +75,10 @@ def _trusts_one_service_account(statement: Statement, account: str | None) -> bo
         return False
 
     key = f"{provider['issuer']}:sub".lower()  # As in the canonical form of a policy.
-    for operator in _EXACT_OPERATORS:
-        match conditions.get(operator, {}).get(key):
-            case [str(subject)] if _SERVICE_ACCOUNT.fullmatch(subject):
-                return True
-    return False
+    return any(
+        (item.key, item.is_negated, item.passes_without_key) == (key, False, False)
+        and item.comparison in (Comparison.EXACT, Comparison.PATTERN)
+        and len(item.values) == 1
+        and all(map(_SERVICE_ACCOUNT.fullmatch, item.values))
+        for item in list_conditions(statement)
+    )

@@ -7,7 +7,7 @@ from typing import Final
 
 from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.severity.leaf_changes import split_change
-from driftwarden.compare.severity.policies import extract_statements, iter_conditions
+from driftwarden.compare.severity.policies import extract_statements, get_condition_keys
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.values import to_list
 from driftwarden.core.difference import Difference
@@ -43,7 +43,7 @@ def iter_access_tags(record: ResourceState) -> Iterator[str]:
     type_name = record.resource_type
     if "Policy" in type_name or type_name.startswith("AWS::IAM::") or type_name == "AWS::KMS::Key":
         for statement in extract_statements(record.properties):
-            for key, _ in iter_conditions(statement):
+            for key in get_condition_keys(statement):
                 if key.startswith(_TAG_CONDITIONS):
                     yield key.partition("/")[2]
     elif type_name in ("AWS::Backup::BackupSelection", "AWS::DLM::LifecyclePolicy"):

@@ -10,13 +10,13 @@ from typing import Any, Final
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.rules.elements import to_plain_text
 from driftwarden.compare.severity.aws_accounts import list_log_owners, remove_published_uses
+from driftwarden.compare.severity.conditions import list_conditions
 from driftwarden.compare.severity.policies import (
     Statement,
     extract_statements,
     get_principals,
     get_resources,
     is_allow,
-    iter_conditions,
     iter_exemptions,
 )
 from driftwarden.compare.severity.rule import build_severity
@@ -57,12 +57,15 @@ _EMBEDDED_ACCOUNT: Final = re.compile(
     r"|\b(\d{12})\.dkr[.-]ecr"  # An image: 111122223333.dkr.ecr
     r"|\b(?:sqs|queue)\.(?:[\w-]+\.)?amazonaws\.com(?:\.cn)?/(\d{12})/"  # queue.amazonaws.com/111122223333/
 )
-_ACCOUNT: Final = re.compile(r"(\d{12}|o-[a-z0-9]+)(?:/.*)?")
-"""An account or organization id. It counts only under a field whose name says that it is one."""
+_ACCOUNT: Final = re.compile(r"(\d{12}|o-[a-z0-9]+)(?:[/:].*)?")
+"""An account or organization id, which a path of units or a federated user's name can follow.
+
+It counts only under a field whose name says that it is one.
+"""
 _ACCOUNT_FIELD: Final = re.compile(r"account|owner|principal|org|(?:user|registry|catalog)id", re.IGNORECASE)
 _LABEL_FIELD: Final = re.compile(r"\w*(?:tags|description|comment)", re.IGNORECASE)
-_GRANT_RULES: Final = ("A-NARROW", "P-RES-PUB", "P-RES-SVC")
-"""The rules that rate a narrower grant as low."""
+_GRANT_RULES: Final = ("A-NARROW", "P-RES-PUB", "P-RES-SAME", "P-RES-SVC")
+"""The rules that rate a narrower or redundant grant as low."""
 
 
 def escalate_foreign_account(
@@ -178,7 +181,8 @@ def _iter_grantees(statement: Statement) -> Iterator[tuple[str, Any]]:
     """Yield the (field, values) that an Allow admits or that a Deny exempts."""
     if is_allow(statement):
         yield "Principal", [*get_principals(statement), *get_resources(statement)]
-        yield from iter_conditions(statement, only_restricting=True)
+        conditions = list_conditions(statement)
+        yield from ((item.key, sorted(item.values)) for item in conditions if not item.is_negated)
     else:
         yield from iter_exemptions(statement)
 
@@ -198,8 +202,7 @@ def find_accounts(value: Any, field: str) -> Iterator[str]:
     elif isinstance(value, list | tuple):
         for item in value:
             yield from find_accounts(item, field)
-    elif _ACCOUNT.fullmatch(str(value)) and _ACCOUNT_FIELD.search(field):
-        account, _, _ = str(value).partition("/")  # An organization id can have a path of units.
-        yield account
+    elif (account := _ACCOUNT.fullmatch(str(value))) and _ACCOUNT_FIELD.search(field):
+        yield account[1]
     else:
         yield from map("".join, _EMBEDDED_ACCOUNT.findall(str(value)))

@@ -13,6 +13,7 @@ from driftwarden.compare.severity.policies import (
     Statement,
     applies_to_all_resources,
     get_resources,
+    has_wildcard_resource,
     is_allow,
     matches_action,
 )
@@ -49,6 +50,8 @@ sagemaker:CreateTrainingJob sagemaker:CreateProcessingJob apprunner:CreateServic
 bedrock-agentcore:CreateAgentRuntime bedrock-agentcore:CreateCodeInterpreter
 datapipeline:CreatePipeline+datapipeline:PutPipelineDefinition
 """  # noqa: S105
+_IAM_RESOURCES: Final = {"role": "role", "group": "group", "policyversion": "policy"}
+"""The resource type of these paths' IAM actions, by a word in their name. The others apply to a user."""
 
 
 def _parse_combinations(words: str, *extra_actions: str) -> list[tuple[str, ...]]:
@@ -65,8 +68,7 @@ ESCALATION_PATHS: Final = (
 def find_escalations(statements: Sequence[Statement]) -> dict[tuple[str, ...], SeverityLevel]:
     """Return the allowed escalation paths: critical if every action covers all resources, otherwise high."""
     granting = [statement for statement in statements if is_allow(statement)]
-    denies = (statement for statement in statements if not is_allow(statement))
-    denied = [item for item in denies if applies_to_all_resources(item) and "Condition" not in item]
+    denied = [item for item in statements if not is_allow(item) and "Condition" not in item]
 
     levels_by_path: dict[tuple[str, ...], SeverityLevel] = {}
     for actions in ESCALATION_PATHS:
@@ -91,23 +93,44 @@ def find_new_escalations(
     """Return the level of each escalation path that was added or widened."""
     # A masked resource reads like a wildcard, which would make a new path look old.
     known = [item for item in before if not (is_allow(item) and is_masked(get_resources(item)))]
-    old_paths = find_escalations(known)
-    new_paths = find_escalations(after)
+    # A path also widens when it loses its conditions, such as a list of the policies that may be attached.
+    unconditional = _compare_paths(_remove_conditional_grants(known), _remove_conditional_grants(after))
+    return unconditional | _compare_paths(known, after)
+
+
+def applies_to_every_target(statement: Statement, action: str) -> bool:
+    """Return whether a grant has all resources that an escalating action applies to, such as every role."""
+    if not action.startswith("iam:"):
+        return applies_to_all_resources(statement)
+    kind = next((kind for word, kind in _IAM_RESOURCES.items() if word in action), "user")
+    return applies_to_all_resources(statement, "iam", f"{kind}/*")
+
+
+def _compare_paths(
+    before: Sequence[Statement], after: Sequence[Statement]
+) -> dict[tuple[str, ...], SeverityLevel]:
+    old_paths = find_escalations(before)
     return {
         actions: level
-        for actions, level in new_paths.items()
+        for actions, level in find_escalations(after).items()
         if actions not in old_paths or old_paths[actions].rank > level.rank
     }
+
+
+def _remove_conditional_grants(statements: Iterable[Statement]) -> list[Statement]:
+    return [item for item in statements if not (is_allow(item) and "Condition" in item)]
 
 
 def _classify_action(
     action: str, granting: Iterable[Statement], denied: Iterable[Statement]
 ) -> SeverityLevel | None:
     """Return critical if the action is allowed on all resources, high if on some, and otherwise None."""
-    if any(matches_action(statement, action) for statement in denied):
+    denies = [statement for statement in denied if matches_action(statement, action)]
+    if any(map(has_wildcard_resource, denies)):
         return None
     matching = [statement for statement in granting if matches_action(statement, action)]
-    if any(applies_to_all_resources(statement) for statement in matching):
+    is_limited = any("NotResource" in statement for statement in denies)
+    if not is_limited and any(applies_to_every_target(statement, action) for statement in matching):
         return SeverityLevel.CRITICAL
     if not matching:
         return None

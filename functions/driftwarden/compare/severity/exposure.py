@@ -10,19 +10,22 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import filterfalse
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import RELATIVE_API_PREFIX, is_policy
 from driftwarden.compare.rules.elements import to_plain_text
+from driftwarden.compare.severity.conditions import list_conditions
+from driftwarden.compare.severity.deleted_principals import find_deleted_ids
 from driftwarden.compare.severity.deny_limits import is_limit
 from driftwarden.compare.severity.policies import (
     Statement,
     extract_statements,
     get_actions,
     get_resources,
+    is_allow,
     is_public,
-    iter_conditions,
 )
 from driftwarden.compare.severity.policy_scope import find_overlap, find_uncovered, split_element
 from driftwarden.compare.severity.values import is_masked, is_unset, to_list
@@ -47,6 +50,7 @@ _ALL_ACTIONS: Final = {
     "AWS::SQS::QueuePolicy": "sqs:*",
 }
 """What the action `*` means in a type's policy."""
+_VARIABLES_VERSION: Final = "2012-10-17"
 _API_ARN_PREFIX: Final = re.compile(r"arn:[\w-]+:execute-api:[^/]+/")
 _ANY_API_CALL: Final = {"Effect": "Allow", "Principal": {"AWS": ["*"]}, "Action": ["execute-api:invoke"]}
 _EVERY_METHOD: Final = {**_ANY_API_CALL, "Resource": [f"{RELATIVE_API_PREFIX}*/*/*"]}
@@ -72,6 +76,16 @@ class PolicyEdit:
         return extract_statements(self.after)
 
     @cached_property
+    def lost_denies(self) -> list[Statement]:
+        """What only the expected policy denies."""
+        return find_uncovered(filterfalse(is_allow, self.recorded), filterfalse(is_allow, self.live))
+
+    @cached_property
+    def deleted_ids(self) -> set[str]:
+        """The unique ids that stand for deleted roles and users of the expected policy."""
+        return find_deleted_ids(self.recorded, self.live)
+
+    @cached_property
     def is_open_api(self) -> bool:
         """Whether the resource is a REST API that anyone can call if it has no policy."""
         if self.resource_type != "AWS::ApiGateway::RestApi":
@@ -94,6 +108,12 @@ class PolicyEdit:
     def is_one_policy(self) -> bool:
         """Whether the live statements are all in the same document."""
         return sum(is_policy(try_parse_json(node)) for node in iter_nodes(self.after)) <= 1
+
+    @property
+    def changes_variables(self) -> bool:
+        """Whether the policy has variables, and gains or loses the `Version` that makes IAM replace them."""
+        before, after = (_VARIABLES_VERSION in str(side) for side in (self.before, self.after))
+        return before != after and bool(self.recorded) and "${" in str(self.live)
 
     def was_allowed(self, grant: Statement) -> bool:
         """Return whether a resource that is open without a policy allowed a grant's actions then."""
@@ -217,7 +237,6 @@ def _select_callers(statement: Statement) -> Statement:
 
 def _needs_mount_target(grant: Statement) -> bool:
     """A file system's policy can also grant API actions, such as replication, which need no VPC."""
-    conditions = dict(iter_conditions(grant, only_restricting=True))
-    if conditions.get("elasticfilesystem:accessedviamounttarget") == ["true"]:
+    if any(item.requires_true("elasticfilesystem:accessedviamounttarget") for item in list_conditions(grant)):
         return True
     return all(action.startswith("elasticfilesystem:client") for action in get_actions(grant) or ["*"])

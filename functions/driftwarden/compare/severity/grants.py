@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from itertools import filterfalse
 from typing import Final
 
+from driftwarden.compare.severity.deleted_principals import remove_deleted_ids
 from driftwarden.compare.severity.exposure import OPEN_WITHOUT_POLICY, PolicyEdit
 from driftwarden.compare.severity.identity_policies import classify_identity_grant, classify_identity_policy
 from driftwarden.compare.severity.policies import (
@@ -24,10 +25,10 @@ from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.severity.resource_policies import (
     classify_blocked_access,
     classify_resource_policy,
-    classify_trust_policy,
     denies_everything,
 )
 from driftwarden.compare.severity.rule import build_severity
+from driftwarden.compare.severity.trust_policies import classify_lost_denies, classify_trust_policy
 from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Properties, PropertyPath, Severity, SeverityLevel
@@ -47,14 +48,23 @@ NARROWER: Final = build_severity(
 REMOVED_DENY: Final = build_severity(
     "A-DENY", SeverityLevel.HIGH, "a policy restriction was removed or weakened"
 )
+_DELETED_PRINCIPAL: Final = build_severity(
+    "A-TRUST-GONE",
+    SeverityLevel.HIGH,
+    Wording(
+        title="a trusted role or user was deleted",
+        consequence="a new one of that name is not trusted",
+        published="{title}; {consequence}",
+    ),
+)
 
 
 def classify_policies(edit: PolicyEdit, path: PropertyPath = ()) -> list[Severity] | None:
     """Classify the differences between the policy statements in two values.
 
     Returns:
-        The severities. An empty list if the statements are equivalent, or None if neither value contains a
-        statement.
+        The severities. An empty list if the statements are equivalent or cannot be compared, or None if
+        neither value contains a statement.
     """
     recorded = edit.recorded
     live = edit.live
@@ -67,22 +77,25 @@ def classify_policies(edit: PolicyEdit, path: PropertyPath = ()) -> list[Severit
     if not live and edit.resource_type in OPEN_WITHOUT_POLICY:
         return [REMOVED_DENY]
     added = find_uncovered(filter(is_allow, live), filter(is_allow, recorded))
+    added = remove_deleted_ids(added, edit.deleted_ids, recorded)
     added += edit.iter_exposed()
     if path and path[0] == _TRUST_POLICY:
-        severities = [*classify_trust_policy(edit, added)]
+        severities = [*classify_trust_policy(edit, added), *classify_lost_denies(edit)]
     elif any("Principal" in statement or "NotPrincipal" in statement for statement in (*recorded, *live)):
         severities = [
             *classify_resource_policy(edit, added),
             *classify_blocked_access(recorded, live),
         ]
     else:
-        severities = [*classify_identity_policy(edit.resource_type, recorded, live, added)]
-    severities += _classify_removed_denies(recorded, live)
+        severities = [*classify_identity_policy(edit, added)]
+    if edit.deleted_ids:  # After the grants, so that one of the same level supplies the finding's reason.
+        severities.append(_DELETED_PRINCIPAL)
+    severities += _classify_removed_denies(edit.lost_denies)
     if edit.opens_api():
         severities.append(REMOVED_DENY)
     if severities:
         return severities
-    if find_uncovered(recorded, live) or find_uncovered(live, recorded):
+    if not edit.changes_variables and (find_uncovered(recorded, live) or find_uncovered(live, recorded)):
         return [NARROWER]
     return []
 
@@ -90,7 +103,7 @@ def classify_policies(edit: PolicyEdit, path: PropertyPath = ()) -> list[Severit
 def classify_grant(edit: PolicyEdit, path: PropertyPath, grant: Statement) -> Severity:
     """Rate one new Allow statement of a policy, apart from the escalation paths that it completes."""
     if path[:1] == (_TRUST_POLICY,):
-        return next(classify_trust_policy(edit, [grant]))
+        return classify_trust_policy(edit, [grant])[0]
     if "Principal" in grant or "NotPrincipal" in grant:
         return next(classify_resource_policy(edit, [grant]))
     return classify_identity_grant(edit.resource_type, grant)
@@ -118,8 +131,7 @@ def classify_first_policy(resource_type: str, change: Difference, declared: Prop
     return []
 
 
-def _classify_removed_denies(recorded: Sequence[Statement], live: Sequence[Statement]) -> Iterator[Severity]:
-    lost = find_uncovered(filterfalse(is_allow, recorded), filterfalse(is_allow, live))
+def _classify_removed_denies(lost: Sequence[Statement]) -> Iterator[Severity]:
     is_about_tls = ["aws:securetransport" in get_condition_keys(statement) for statement in lost]
     if any(is_about_tls):
         yield _PLAIN_HTTP

@@ -1,6 +1,6 @@
 """Rate the access that was added to the policy of a role, user or group.
 
-`recorded` holds the expected statements. `added` holds the access that only the live policy allows.
+`added` holds the access that only the live policy allows.
 """
 
 from __future__ import annotations
@@ -11,11 +11,14 @@ from typing import Final
 
 from driftwarden.compare.severity.access_levels import AccessLevel, find_access_level
 from driftwarden.compare.severity.escalation import classify_new_escalation
-from driftwarden.compare.severity.policies import Statement, applies_to_all_resources, get_actions
+from driftwarden.compare.severity.exposure import PolicyEdit
+from driftwarden.compare.severity.policies import Statement, applies_to_all_resources, get_actions, is_allow
+from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.model import Severity, SeverityLevel
 from driftwarden.core.severity import Wording
 
+_IDENTITY_SERVICES: Final = ("AWS::IAM::", "AWS::SSO::")
 USER_POLICY: Final = build_severity(
     "A-USERPOL", SeverityLevel.HIGH, "permissions are attached directly to a user", "IAM.2 CIS-1.14"
 )
@@ -38,23 +41,26 @@ _GRANTS: Final = {
 }
 
 
-def classify_identity_policy(
-    resource_type: str, recorded: Sequence[Statement], live: Sequence[Statement], added: Sequence[Statement]
-) -> Iterator[Severity]:
+def classify_identity_policy(edit: PolicyEdit, added: Sequence[Statement]) -> Iterator[Severity]:
     """Rate administrator access, privilege escalation, and then each added statement."""
-    if not added:
+    # In other types, such as an organization's policy, an Allow only sets the upper bound of access.
+    loses_deny = edit.resource_type.startswith(_IDENTITY_SERVICES) and bool(edit.lost_denies)
+    if not (added or loses_deny):
         return
-    if any(_is_admin(statement) for statement in added):
+    loses_last_deny = loses_deny and all(map(is_allow, edit.live))
+    if _allows_everything(added) or (
+        _allows_everything(edit.live) and (loses_last_deny or not _allows_everything(edit.recorded))
+    ):
         yield ADMIN
 
-    escalation = classify_new_escalation(recorded, live)
+    escalation = classify_new_escalation(edit.recorded, edit.live)
     if escalation is ESCALATION.level:
         yield ESCALATION
     elif escalation:
         yield _SCOPED_ESCALATION
 
     for statement in added:
-        yield classify_identity_grant(resource_type, statement)
+        yield classify_identity_grant(edit.resource_type, statement)
 
 
 def classify_identity_grant(resource_type: str, statement: Statement) -> Severity:
@@ -75,7 +81,14 @@ def classify_identity_grant(resource_type: str, statement: Statement) -> Severit
     return severity
 
 
-def _is_admin(statement: Statement) -> bool:
-    return applies_to_all_resources(statement) and any(
-        action.strip("*:") == "" for action in get_actions(statement)
-    )
+def _allows_everything(statements: Sequence[Statement]) -> bool:
+    """Return whether the Allow statements together have every action on all resources, under any condition."""
+    grants = [
+        {name: item[name] for name in ("Action", "NotAction") if name in item}
+        for item in statements
+        if is_allow(item) and applies_to_all_resources(item)
+    ]
+    if any(action.strip("*:") == "" for item in grants for action in get_actions(item)):
+        return True
+    exclusions = ({"Action": item["NotAction"]} for item in grants if "NotAction" in item)
+    return any(not find_uncovered([excluded], grants) for excluded in exclusions)

@@ -2,36 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
 from typing import Any, Final, TypeAlias
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import normalize_policy
-from driftwarden.compare.severity.values import is_public_range, to_list
+from driftwarden.compare.severity.conditions import list_conditions
+from driftwarden.compare.severity.patterns import complete_arn, includes_pattern
+from driftwarden.compare.severity.values import to_list
 
 Statement: TypeAlias = Mapping[str, Any]
 
-# Condition keys whose fixed value restricts the caller (IAM User Guide, "The meaning of public").
-_CALLER_CONDITION_KEYS: Final = frozenset(
-    {
-        "aws:sourcearn",
-        "aws:sourceaccount",
-        "aws:sourceowner",
-        "aws:principalorgid",
-        "aws:principalorgpaths",
-        "aws:principalaccount",
-        "aws:principalarn",
-        "aws:userid",
-        "aws:sourcevpc",
-        "aws:sourcevpce",
-        "aws:sourceip",
-        "aws:sourceorgid",
-        "kms:calleraccount",
-        "lambda:functionurlauthtype",
-    }
-)
-_ACCOUNT_FIELD: Final = 4
+_PARTITION_AND_ACCOUNT: Final = re.compile(r"^arn:(?:aws[\w-]*|\*)(:[^:]*:[^:]*:)(?:\d{12}|\*):")
 _MAX_DEPTH: Final = 40
 
 
@@ -83,9 +67,9 @@ def get_principals(statement: Statement, kind: str = "") -> set[str]:
 
 def restricts_callers(statement: Statement) -> bool:
     """Return whether a condition limits the statement to specific callers."""
+    conditions = list_conditions(statement)
     return _is_limited_to_function_url(statement) or any(
-        key in _CALLER_CONDITION_KEYS and all(_is_fixed(key, value) for value in to_list(values))
-        for key, values in iter_conditions(statement, only_restricting=True)
+        item.admits_only_fixed_callers for item in conditions
     )
 
 
@@ -94,37 +78,18 @@ def _is_limited_to_function_url(statement: Statement) -> bool:
 
     Source: Lambda Developer Guide, "Control access to Lambda function URLs".
     """
-    conditions = dict(iter_conditions(statement, only_restricting=True))
-    is_limited = to_list(conditions.get("lambda:invokedviafunctionurl")) == ["true"]
+    is_limited = any(
+        item.requires_true("lambda:invokedviafunctionurl") for item in list_conditions(statement)
+    )
     return is_limited and get_actions(statement) == ["lambda:invokefunction"]
-
-
-def iter_conditions(statement: Statement, *, only_restricting: bool = False) -> Iterator[tuple[str, Any]]:
-    """Yield each condition's lowercase key and its values.
-
-    With `only_restricting`, skip negated operators and those that match when the key is missing.
-    """
-    operators = statement.get("Condition")
-    if not isinstance(operators, Mapping):
-        return
-    for operator, keys in operators.items():
-        name = str(operator).lower()
-        allows_missing_key = (
-            "not" in name or name.startswith(("null", "forallvalues")) or name.endswith("ifexists")
-        )
-        if isinstance(keys, Mapping) and not (only_restricting and allows_missing_key):
-            yield from ((str(key).lower(), values) for key, values in keys.items())
 
 
 def iter_exemptions(statement: Statement) -> Iterator[tuple[str, Any]]:
     """Yield the (key, values) to which a statement does not apply: `NotPrincipal` and negated conditions."""
     by_kind = statement.get("NotPrincipal")
-    operators = statement.get("Condition")
     if isinstance(by_kind, Mapping):
         yield "NotPrincipal", [*by_kind.values()]
-    if isinstance(operators, Mapping):
-        negated = {operator: keys for operator, keys in operators.items() if "not" in str(operator).lower()}
-        yield from iter_conditions({"Condition": negated})
+    yield from ((item.key, sorted(item.values)) for item in list_conditions(statement) if item.is_negated)
 
 
 def get_actions(statement: Statement) -> list[str]:
@@ -146,29 +111,29 @@ def matches_action(statement: Statement, action: str) -> bool:
     return any(fnmatchcase(action, pattern) for pattern in get_actions(statement))
 
 
-def applies_to_all_resources(statement: Statement) -> bool:
-    """Return whether a statement has a wildcard `Resource` or uses `NotResource`."""
-    return "NotResource" in statement or any(
-        resource.strip("*:/") == "" for resource in get_resources(statement)
+def applies_to_all_resources(statement: Statement, service: str = "*", resource: str = "*") -> bool:
+    """Return whether a statement uses `NotResource`, or its `Resource` matches every ARN of an account.
+
+    Args:
+        statement: An Allow statement.
+        service: Consider only the ARNs of this global service, such as `iam`.
+        resource: Consider only these resources, such as `role/*`.
+    """
+    if "NotResource" in statement or has_wildcard_resource(statement):
+        return True
+    region = "*" if service == "*" else ""
+    # Which partition and account are the resource's own is not known here, so each one counts.
+    patterns = (
+        _PARTITION_AND_ACCOUNT.sub(r"arn:*\1*:", complete_arn(item)) for item in get_resources(statement)
     )
+    return any(includes_pattern(item, f"arn:aws:{service}:{region}:*:{resource}") for item in patterns)
 
 
-def _is_fixed(key: str, value: Any) -> bool:
-    """Return whether a condition value names specific callers, without a wildcard or a variable."""
-    text = str(value)
-    if "${" in text or is_public_range(text) or text == "*":
-        return False
-    if key == "lambda:functionurlauthtype":
-        return text == "AWS_IAM"
-    if key in ("aws:sourcearn", "aws:principalarn"):
-        fields = text.split(":")
-        if len(fields) <= _ACCOUNT_FIELD:
-            return False
-        account = fields[_ACCOUNT_FIELD]
-        return "*" not in account and "?" not in account
-    return "*" not in text
+def has_wildcard_resource(statement: Statement) -> bool:
+    """Return whether a statement's `Resource` is `*`, or a mask that may hide it."""
+    return any(resource.strip("*:/") == "" for resource in get_resources(statement))
 
 
 def get_condition_keys(statement: Statement) -> set[str]:
     """Return the keys that a statement's conditions test, such as `aws:sourcearn`."""
-    return {key for key, _ in iter_conditions(statement)}
+    return {item.key for item in list_conditions(statement)}

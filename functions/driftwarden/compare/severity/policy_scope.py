@@ -7,19 +7,23 @@ example, an Allow of `s3:*` covers an Allow of `s3:GetObject` on the same resour
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Sequence
 from itertools import product, starmap
 from typing import Any, Final
 
+from driftwarden.compare.severity.conditions import Condition, list_conditions, split_condition
+from driftwarden.compare.severity.patterns import are_disjoint, includes_pattern
 from driftwarden.compare.severity.policies import (
     Statement,
     get_actions,
     get_principals,
 )
-from driftwarden.compare.severity.values import is_narrower, to_list
+from driftwarden.compare.severity.statements import split_principals
+from driftwarden.compare.severity.values import to_list
 from driftwarden.core.pairing import ListIndex
 
-_EXACT_OPERATORS: Final = {"StringLike": "StringEquals", "ArnLike": "ArnEquals"}
+_MAX_PARTS: Final = 50
+"""To compare each part of a statement reads the whole policy."""
 
 
 def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement]) -> list[Statement]:
@@ -30,29 +34,38 @@ def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement])
     """
     others = list(others)
     unchanged = ListIndex(others)
-    uncovered: list[Statement] = []
-    for statement in candidates:
-        if statement in unchanged:
-            continue
-        same_callers = [other for other in others if _covers_requests(other, statement)]
-        parts = [statement]
-        if same_callers:
-            parts = split_element(statement, "Resource")
+    return [part for item in candidates if item not in unchanged for part in _subtract(item, others)]
 
-        for part in parts:
-            same_resource = [other for other in same_callers if _covers_element(other, part, "Resource")]
-            uncovered_parts = [
-                item
-                for item in split_element(part, "Action")
-                if not any(_covers_element(other, item, "Action") for other in same_resource)
-            ]
-            if not uncovered_parts:
-                continue
-            if actions := [action for item in uncovered_parts for action in get_actions(item)]:
-                uncovered.append({**part, "Action": actions})
-            else:
-                uncovered.append(part)
+
+def _subtract(statement: Statement, others: Sequence[Statement]) -> list[Statement]:
+    same_callers = [other for other in others if _covers_requests(other, statement)]
+    parts = [statement]
+    if same_callers:
+        parts = split_element(statement, "Resource")
+
+    uncovered: list[Statement] = []
+    for part in parts:
+        same_resource = [other for other in same_callers if _covers_element(other, part, "Resource")]
+        uncovered_parts = [
+            item
+            for item in split_element(part, "Action")
+            if not any(_covers_element(other, item, "Action") for other in same_resource)
+        ]
+        if actions := [action for item in uncovered_parts for action in get_actions(item)]:
+            uncovered.append({**part, "Action": actions})
+        elif uncovered_parts:
+            uncovered.append(part)
+    if uncovered and _is_merged(statement, others):
+        return []
     return uncovered
+
+
+def _is_merged(statement: Statement, others: Sequence[Statement]) -> bool:
+    """Return whether several statements together cover the principals or condition values of one."""
+    parts = split_condition(statement) or list(split_principals(statement))
+    if len(others) == 1 or not 1 < len(parts) <= _MAX_PARTS:
+        return False
+    return not any(_subtract(part, others) for part in parts)
 
 
 def find_overlap(first: Statement, second: Statement) -> Statement | None:
@@ -91,11 +104,16 @@ def split_element(statement: Statement, element: str) -> list[Statement]:
 
 def _covers_requests(wide: Statement, narrow: Statement) -> bool:
     """Return whether `wide` has the effect of `narrow` for all of its callers. False when uncertain."""
-    return (
-        wide.get("Effect") == narrow.get("Effect")
-        and _covers_principals(wide, narrow)
-        and _covers_conditions(wide.get("Condition") or {}, narrow.get("Condition") or {})
-    )
+    if wide.get("Effect") != narrow.get("Effect") or not _covers_principals(wide, narrow):
+        return False
+    if not wide.get("Condition") or wide["Condition"] == narrow.get("Condition"):
+        return True
+    return covers_conditions(list_conditions(wide), list_conditions(narrow))
+
+
+def covers_conditions(wide: Iterable[Condition], narrow: Sequence[Condition]) -> bool:
+    """Return whether each request that passes all of `narrow` passes all of `wide`. False when uncertain."""
+    return all(any(item.implies(condition) for item in narrow) for condition in wide)
 
 
 def _covers_element(wide: Statement, narrow: Statement, element: str) -> bool:
@@ -104,48 +122,26 @@ def _covers_element(wide: Statement, narrow: Statement, element: str) -> bool:
     if negated in narrow:
         excludes_more = negated in wide and _includes(narrow[negated], wide[negated])
         return excludes_more or "*" in to_list(wide.get(element))
-    return negated not in wide and _includes(wide.get(element), narrow.get(element))
+    values = narrow.get(element, "*")
+    if negated in wide:
+        return all(starmap(are_disjoint, product(_to_string_set(wide[negated]), _to_string_set(values))))
+    return _includes(wide.get(element), values) or not (element in wide or element in narrow)
 
 
 def _includes(patterns: Any, values: Any) -> bool:
     if isinstance(patterns, list) and isinstance(values, list) and len(values) == 1 and values[0] in patterns:
         return True  # The usual case, for which a set of a long list would be built again and again.
     wide = _to_string_set(patterns)
-    return all(any(is_narrower(item, value) for item in wide) for value in _to_string_set(values) - wide)
+    return all(any(includes_pattern(item, value) for item in wide) for value in _to_string_set(values) - wide)
 
 
 def _covers_principals(wide: Statement, narrow: Statement) -> bool:
     if "NotPrincipal" in wide or "NotPrincipal" in narrow:
         return str(wide.get("NotPrincipal")) == str(narrow.get("NotPrincipal"))
-    return "*" in get_principals(wide) or get_principals(narrow) <= get_principals(wide)
-
-
-def _covers_conditions(wide: Any, narrow: Any) -> bool:
-    """Return whether `narrow` implies every condition of `wide`."""
-    if not isinstance(wide, Mapping) or not isinstance(narrow, Mapping):
-        return bool(wide == narrow)
-    for operator, keys in wide.items():
-        # An exact match implies the pattern match with the same value.
-        narrow_keys = narrow.get(operator) or narrow.get(_EXACT_OPERATORS.get(operator))
-        if not isinstance(keys, Mapping) or not isinstance(narrow_keys, Mapping):
-            return False
-        for key, values in keys.items():
-            if key not in narrow_keys or not _covers_values(str(operator).lower(), values, narrow_keys[key]):
-                return False
-    return True
-
-
-def _covers_values(operator: str, wide: Any, narrow: Any) -> bool:
-    """Return whether the `wide` condition values match every request that the `narrow` ones do.
-
-    Each extra value widens a positive operator, but narrows a negated one such as StringNotEquals.
-    """
-    if "not" in operator:
-        wide, narrow = narrow, wide
-    has_patterns = any(word in operator for word in ("like", "arn", "ipaddress"))
-    if has_patterns:
-        return _includes(wide, narrow)
-    return _to_string_set(narrow) <= _to_string_set(wide)
+    if "*" in get_principals(wide, "AWS"):
+        return True
+    kinds = narrow["Principal"] if get_principals(narrow) else ()
+    return all(get_principals(narrow, kind) <= get_principals(wide, kind) for kind in kinds)
 
 
 def _to_string_set(value: Any) -> set[str]:

@@ -1,4 +1,4 @@
-"""Rate changes to policies that name principals: resource policies, and the trust policies of roles.
+"""Rate changes to resource policies.
 
 `recorded` holds the expected statements. `added` holds the access that only the live policy allows.
 `find_uncovered(a, b)` returns what `a` applies to and `b` does not.
@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import filterfalse
@@ -21,7 +20,6 @@ from driftwarden.compare.severity.policies import (
     get_principals,
     has_wildcard_principal,
     is_allow,
-    is_public,
 )
 from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.severity.rule import build_severity
@@ -34,8 +32,7 @@ _PUBLIC_CONTROLS: Final = {
     "AWS::KMS::Key": "KMS.5",
     "AWS::Lambda::Permission": "Lambda.1",
 }
-_SOURCE_CONDITION_KEYS: Final = frozenset({"aws:sourcearn", "aws:sourceaccount"})
-_TRUST_CONDITION_KEYS: Final = _SOURCE_CONDITION_KEYS | {"sts:externalid", "aws:multifactorauthpresent"}
+SOURCE_CONDITION_KEYS: Final = frozenset({"aws:sourcearn", "aws:sourceaccount"})
 _AUDIT_SERVICES: Final = frozenset(
     f"{name}.amazonaws.com" for name in ("cloudtrail", "config", "delivery.logs", "guardduty")
 )
@@ -72,30 +69,6 @@ _PUBLIC_READ: Final = build_severity(
 _PUBLIC_POLICY: Final = build_severity(
     "P-RES-PUB", SeverityLevel.CRITICAL, "the resource policy allows public access"
 )
-_TRUSTS_ANYONE: Final = build_severity("A-TRUST-ANY", SeverityLevel.CRITICAL, "anyone can assume this role")
-_TRUSTS_MATCHING: Final = build_severity(
-    "A-TRUST-ANY", SeverityLevel.HIGH, "anyone who meets the condition can assume this role"
-)
-_TRUSTS_FEDERATED: Final = build_severity(
-    "A-TRUST-OIDC", SeverityLevel.CRITICAL, "additional federated identities can assume this role"
-)
-_TRUST_CONDITION: Final = build_severity(
-    "A-TRUST-COND", SeverityLevel.HIGH, "a trust policy condition was removed"
-)
-_TRUSTS_ACCOUNT: Final = build_severity(
-    "A-TRUST-ACC", SeverityLevel.HIGH, "another account or service can assume this role"
-)
-_TRUSTS_DELETED: Final = build_severity(
-    "A-TRUST-GONE",
-    SeverityLevel.HIGH,
-    Wording(
-        title="a trusted role or user was deleted",
-        consequence="a new one of that name is not trusted",
-        published="{title}; {consequence}",
-    ),
-)
-_UNIQUE_ID: Final = re.compile(r"(?:AROA|AIDA)[A-Z0-9]+")
-"""What IAM shows in place of a deleted principal's ARN (IAM User Guide, "IAM role principals")."""
 
 
 def classify_resource_policy(edit: PolicyEdit, added: Sequence[Statement]) -> Iterator[Severity]:
@@ -108,8 +81,8 @@ def classify_resource_policy(edit: PolicyEdit, added: Sequence[Statement]) -> It
             yield _classify_public_statement(resource_type, statement)
         elif edit.was_open:
             yield FIRST_POLICY
-        elif get_principals(statement, "Service") and _is_condition_removed(
-            recorded, statement, _SOURCE_CONDITION_KEYS
+        elif get_principals(statement, "Service") and is_condition_removed(
+            recorded, statement, SOURCE_CONDITION_KEYS
         ):
             yield _CONFUSED_DEPUTY
         elif (level := find_access_level(statement)) is AccessLevel.METADATA:
@@ -129,7 +102,7 @@ def classify_blocked_access(recorded: Sequence[Statement], live: Sequence[Statem
     # AWS recommends source conditions on these grants, so adding one does not count as revoking it.
     granted: list[Statement] = []
     for statement in live:
-        if _SOURCE_CONDITION_KEYS & get_condition_keys(statement):
+        if SOURCE_CONDITION_KEYS & get_condition_keys(statement):
             granted.append({**statement, "Condition": {}})
         else:
             granted.append(statement)
@@ -161,39 +134,7 @@ def _classify_public_statement(resource_type: str, statement: Statement) -> Seve
     return _PUBLIC_POLICY
 
 
-def classify_trust_policy(edit: PolicyEdit, added: Sequence[Statement]) -> Iterator[Severity]:
-    """Yield one severity for each statement that was added to a role's trust policy."""
-    recorded = edit.recorded
-    with_deleted = [item for item in added if _adds_only_deleted_principals(recorded, item)]
-    for statement in added:
-        if statement in with_deleted:
-            continue
-        if has_wildcard_principal(statement):
-            if edit.is_public(statement) or (is_public(statement) and get_principals(statement, "Federated")):
-                yield _TRUSTS_ANYONE
-            else:
-                yield _TRUSTS_MATCHING
-        elif get_principals(statement, "Federated"):
-            yield _TRUSTS_FEDERATED
-        elif _is_condition_removed(recorded, statement, _TRUST_CONDITION_KEYS):
-            yield _TRUST_CONDITION
-        else:
-            yield _TRUSTS_ACCOUNT
-    # This comes last, so that a new grant of the same level supplies the finding's reason.
-    if with_deleted:
-        yield _TRUSTS_DELETED
-
-
-def _adds_only_deleted_principals(recorded: Sequence[Statement], added: Statement) -> bool:
-    """Return whether a statement has a deleted principal, and grants its other principals nothing new."""
-    principals = get_principals(added)
-    existing = set(filterfalse(_UNIQUE_ID.fullmatch, principals))
-    if existing == principals:
-        return False
-    return not find_uncovered(({**added, "Principal": {"AWS": [name]}} for name in existing), recorded)
-
-
-def _is_condition_removed(
+def is_condition_removed(
     recorded: Sequence[Statement], added: Statement, condition_keys: frozenset[str]
 ) -> bool:
     """Return whether the same principals were restricted by one of `condition_keys` and no longer are."""

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from fnmatch import fnmatchcase
 from ipaddress import IPv4Network, IPv6Network
 from typing import Any, Final
 
+from driftwarden.compare.severity.patterns import includes_pattern
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.spec.networks import parse_cidr
@@ -62,7 +62,7 @@ def parse_number(value: Any) -> float | None:
 
 def is_public_range(value: Any) -> bool:
     """Return whether a value is a CIDR block such as `0.0.0.0/0`, or half of it such as `128.0.0.0/1`."""
-    network = _parse_network(value)
+    network = parse_network(value)
     if network is None or network.exploded.startswith(_UNIQUE_LOCAL_PREFIXES):
         return False
     return network.prefixlen < _MIN_PREFIX_LENGTHS[network.version]
@@ -72,7 +72,7 @@ def are_narrow_ranges(values: Iterable[str]) -> bool:
     """Return whether all values are CIDR blocks, and together are smaller than any public range."""
     share = 0.0
     for value in values:
-        network = _parse_network(value)
+        network = parse_network(value)
         if network is None or is_public_range(value):
             return False
         if not network.is_private:
@@ -82,17 +82,17 @@ def are_narrow_ranges(values: Iterable[str]) -> bool:
 
 def is_narrower(before: Any, after: Any) -> bool:
     """Return whether a CIDR block or wildcard pattern is replaced by another value that it includes."""
-    wide = _parse_network(before)
-    narrow = _parse_network(after)
+    wide = parse_network(before)
+    narrow = parse_network(after)
     if wide and narrow:
         return wide.prefixlen < narrow.prefixlen and narrow.network_address in wide
-    if not (isinstance(before, str) and isinstance(after, str)) or before == after or is_masked(before):
+    if not (isinstance(before, str) and isinstance(after, str)) or before == after:
         return False
-    # Only `*` is a wildcard here: `?` would match the `*` of a wider pattern.
-    return "*" in before and fnmatchcase(after, before.replace("[", "[[]").replace("?", "[?]"))
+    return "*" in before and includes_pattern(before, after)
 
 
-def _parse_network(value: Any) -> IPv4Network | IPv6Network | None:
+def parse_network(value: Any) -> IPv4Network | IPv6Network | None:
+    """Return a CIDR block or an address as a network, and None for any other value."""
     if not isinstance(value, str):
         return None
     try:

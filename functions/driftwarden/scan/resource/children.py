@@ -20,6 +20,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from driftwarden.compare import ComparisonContext
@@ -178,6 +179,7 @@ class _CollectionScan:
         self._found = found
         self._context = context
         self._severities: dict[Severity, Severity] = {}  # Shared by thousands of children, to save memory.
+        self._owned: list[tuple[Child, ResourceState]] = []
 
     def run(self) -> None:
         """Compare the collection. A failed read or an unexpected response is recorded, not raised."""
@@ -240,7 +242,9 @@ class _CollectionScan:
         for child, owner in zip(children, matcher.find_declarations(children), strict=True):
             if owner is None:
                 unmatched.children.append(child)
-            elif isinstance(owner, ForeignResource):
+                continue
+            self._owned.append((child, owner))
+            if isinstance(owner, ForeignResource):
                 has_same_values = self._compare_with_owner(child, owner)
                 if has_same_values is None:
                     continue  # The collection is reported as not compared.
@@ -292,7 +296,7 @@ class _CollectionScan:
             path=path,
             live=get_definition(self._collection, described or child),
             kind=Kind.ADDITION,
-            severity=self._classify(described or child),
+            severity=self._classify(described or child, self._unedited_statements),
             is_foreign=declaration.answer,
             hides_values=declaration.has_secret,
         )
@@ -337,11 +341,20 @@ class _CollectionScan:
             self._found.failures[self._collection.name] = error
             return None
 
-    def _classify(self, child: Child) -> Severity:
+    @cached_property
+    def _unedited_statements(self) -> list[Child]:
+        """The live policy statements that have the values that a stack declares."""
+        return [
+            child
+            for child, owner in self._owned
+            if "Effect" in child and check_child(self._collection, child, owner, self._context).is_yes
+        ]
+
+    def _classify(self, child: Child, declared: Sequence[Child] = ()) -> Severity:
         # Imported lazily because most scans find no addition.
         from driftwarden.compare.severity.additions import classify_addition
 
-        severity = classify_addition(self._collection, child)
+        severity = classify_addition(self._collection, child, declared)
         return self._severities.setdefault(severity, severity)
 
 

@@ -282,6 +282,7 @@ class TestAwsAccounts:
         [
             ({"Layers": [INSIGHTS]}, "high"),
             ({"Layers": ["arn:aws:lambda:eu-west-1:336392948345:layer:AWSSDKPandas-Python312:1"]}, "high"),
+            ({"Layers": ["arn:aws:lambda:us-east-1:615299751070:layer:AWSOpenTelemetryDistroJs:9"]}, "high"),
             ({"Layers": [INSIGHTS, INSIGHTS.replace("580247275435", STRANGER)]}, "critical"),
             ({"Layers": [INSIGHTS.replace("580247275435", LOAD_BALANCING)]}, "critical"),
             ({"Environment": {"Variables": {"Layers": INSIGHTS}}}, "critical"),

@@ -17,6 +17,11 @@ OWN_ACCOUNT = {
     "Action": "sqs:SendMessage",
     "Resource": "*",
 }
+IAM = "arn:aws:iam::111122223333"
+ALL_BUT_S3 = {"Effect": "Allow", "NotAction": "s3:*", "Resource": "*"}
+DENY_IAM = {"Effect": "Deny", "Action": "iam:*", "Resource": "*"}
+DENY_OTHER_ROLES = {"Effect": "Deny", "Action": "iam:*", "NotResource": f"{IAM}:role/app"}
+WITH_MFA = {"Condition": {"Bool": {"aws:MultiFactorAuthPresent": "true"}}}
 
 
 def allow(actions: Any, resources: Any = "*", **extra: Any) -> dict[str, Any]:
@@ -73,6 +78,23 @@ class TestResourcePolicy:
         guarded = {**service, "Condition": {"ArnLike": {"aws:SourceArn": "arn:aws:sns:us-east-1:1:t"}}}
         assert classify("SQS::QueuePolicy", [guarded], [service]) == ("P-RES-SVC", "high")
 
+    @pytest.mark.parametrize(
+        ("edit", "rule"),
+        [({}, "A-TRUST-GONE"), ({"Action": "sqs:*"}, "P-RES-X"), ({"Condition": {}}, "P-RES-X")],
+    )
+    def test_id_with_more_access_than_the_deleted_role_is_a_grant(self, edit: Any, rule: str) -> None:
+        role = {"AWS": "arn:aws:iam::111122223333:role/ci"}
+        before = {**OWN_ACCOUNT, "Principal": role, "Condition": {"Bool": {"aws:SecureTransport": "true"}}}
+        after = {**before, "Principal": {"AWS": "AROAEXAMPLE1234567890"}, **edit}
+        assert classify("SQS::QueuePolicy", [before], [after]) == (rule, "high")
+
+    def test_wildcard_service_does_not_cover_other_principals(self) -> None:
+        services = {**OWN_ACCOUNT, "Effect": "Deny", "Principal": {"Service": "*"}}
+        assert classify("SQS::QueuePolicy", [{**services, "Principal": "*"}], [services]) == (
+            "A-DENY",
+            "high",
+        )
+
     def test_cross_account_bucket_administration_is_high(self) -> None:
         foreign = {**OWN_ACCOUNT, "Principal": {"AWS": "999988887777"}, "Action": "s3:PutBucketPolicy"}
         assert classify("S3::BucketPolicy", [OWN_ACCOUNT], [OWN_ACCOUNT, foreign]) == ("P-S3-POL-X", "high")
@@ -115,6 +137,55 @@ class TestIdentityPolicy:
         self, statement: Any, rule: str, level: str
     ) -> None:
         assert classify("IAM::Policy", [], [statement]) == (rule, level)
+
+    @pytest.mark.parametrize(
+        ("before", "after", "rule", "level"),
+        [
+            ([], [allow("*", "arn:*")], "A-ADMIN", "critical"),
+            ([], [allow("*", "arn:aws:*:*:*:*")], "A-ADMIN", "critical"),
+            ([], [allow("*:*", "arn:aws-cn:*:*:111122223333:*")], "A-ADMIN", "critical"),
+            ([ALL_BUT_S3], [ALL_BUT_S3, allow("s3:*")], "A-ADMIN", "critical"),
+            ([ALL_BUT_S3], [ALL_BUT_S3, allow("s3:Put*")], "A-WIDE", "high"),
+            ([allow("*"), DENY_IAM], [allow("*")], "A-ADMIN", "critical"),
+            ([allow("*"), DENY_IAM], [allow("*"), {**DENY_IAM, **WITH_MFA}], "A-ESC", "critical"),
+            ([allow("iam:*"), DENY_IAM], [allow("iam:*")], "A-ESC", "critical"),
+            ([allow("iam:*", **WITH_MFA)], [allow("iam:*")], "A-ESC", "critical"),
+            ([], [ALL_BUT_S3], "A-ESC", "critical"),
+            ([], [allow("iam:*", "arn:aws:iam::*")], "A-ESC", "critical"),
+            ([], [allow("iam:AttachRolePolicy", f"{IAM}:role/*")], "A-ESC", "critical"),
+            ([], [allow("iam:CreatePolicyVersion", f"{IAM}:policy/*")], "A-ESC", "critical"),
+            ([], [allow("iam:AttachRolePolicy", f"{IAM}:role/app-*")], "A-ESC", "high"),
+            ([], [allow("iam:AttachRolePolicy", f"{IAM}:user/*")], "A-ESC", "high"),
+            ([], [allow("*", "arn:aws:s3:::*")], "A-ESC", "high"),
+            ([DENY_OTHER_ROLES], [DENY_OTHER_ROLES, allow("iam:PutRolePolicy")], "A-ESC", "high"),
+            (
+                [DENY_OTHER_ROLES, allow("iam:PutRolePolicy")],
+                [allow("iam:PutRolePolicy")],
+                "A-ESC",
+                "critical",
+            ),
+        ],
+    )
+    def test_administrator_access_is_critical_in_any_spelling(
+        self, before: Any, after: Any, rule: str, level: str
+    ) -> None:
+        assert classify("IAM::Policy", before, after) == (rule, level)
+
+    def test_organization_policy_grants_no_administrator_access(self) -> None:
+        assert classify("Organizations::Policy", [allow("*"), DENY_IAM], [allow("*")]) == ("A-DENY", "high")
+
+    @pytest.mark.parametrize(
+        ("action", "level"),
+        [("sqs:SendMessage", "low"), ("sqs:*", "low"), ("s3:GetObject", "high"), ("s*:Get*", "high")],
+    )
+    def test_not_action_covers_only_what_it_cannot_exclude(self, action: str, level: str) -> None:
+        assert classify("IAM::Policy", [ALL_BUT_S3], [allow(action)])[1] == level
+
+    def test_policy_that_loses_its_variables_is_not_narrowed(self) -> None:
+        deny = {**DENY_IAM, "Resource": IAM + ":user/${aws:username}"}
+        before = {"Version": "2012-10-17", "Statement": [deny, allow("sqs:*")]}
+        change = Difference(path=("PolicyDocument",), expected=before, live={"Statement": [deny]})
+        assert classify_change(change, "AWS::IAM::Policy").level is SeverityLevel.MEDIUM
 
     def test_only_the_new_actions_of_a_statement_are_rated(self) -> None:
         before, after = allow("s3:GetObject"), allow(["s3:GetObject", "ec2:DescribeRegions"])
@@ -208,7 +279,10 @@ class TestTrustPolicy:
         ("principals", "rule"),
         [
             ([["AROAEXAMPLE1234567890"]], "A-TRUST-GONE"),
-            ([["AIDAEXAMPLE1234567890", "111122223333"]], "A-TRUST-GONE"),
+            ([["AROAEXAMPLE1234567890", "111122223333"]], "A-TRUST-GONE"),
+            ([["AIDAEXAMPLE1234567890", "111122223333"]], "A-TRUST-ACC"),
+            ([["AROAEXAMPLE1234567890", "AROAEXAMPLE1234567891"]], "A-TRUST-ACC"),
+            ([["AROAEXAMPLE1234567890", "arn:aws:iam::111122223333:role/ci"]], "A-TRUST-ACC"),
             ([["AROAEXAMPLE1234567890", "999988887777"]], "A-TRUST-ACC"),
             ([["AROAEXAMPLE1234567890"], ["999988887777"]], "A-TRUST-ACC"),
             ([["AROAEXAMPLE1234567890", "*"]], "A-TRUST-ANY"),
@@ -225,15 +299,3 @@ class TestTrustPolicy:
         restricted = {**TRUST_STATEMENT, "Condition": {"StringEquals": {"sts:ExternalId": "x"}}}
         result = classify("IAM::Role", [restricted], [TRUST_STATEMENT], "AssumeRolePolicyDocument")
         assert result == ("A-TRUST-COND", "high")
-
-    def test_wider_oidc_subject_is_critical(self) -> None:
-        def federated(sub: str) -> dict[str, Any]:
-            return {
-                **TRUST_STATEMENT,
-                "Principal": {"Federated": "token.actions.githubusercontent.com"},
-                "Condition": {"StringLike": {"token.actions.githubusercontent.com:sub": sub}},
-            }
-
-        before, after = [federated("repo:shop/api:ref:refs/heads/main")], [federated("repo:shop/*")]
-        result = classify("IAM::Role", before, after, "AssumeRolePolicyDocument")
-        assert result == ("A-TRUST-OIDC", "critical")
