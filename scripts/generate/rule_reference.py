@@ -140,7 +140,7 @@ _CODED_RULES: Final = {
     "A-TRUST-GONE": ("Trust and resource policies", "An id such as `AROA...` replaces an expected ARN"),
     "A-TRUST-OIDC": (
         _TRUST,
-        "The trust policy admits more federated identities. High for one named branch of a trusted repository",
+        "The trust policy admits more federated identities. High for a named branch of a trusted repository",
     ),
     "A-TRUST-TAG": (_TRUST, "Callers who could already assume the role get `sts:TagSession`"),
     "A-USERPOL": ("`IAM::User`", "A policy or grant is added to the user"),

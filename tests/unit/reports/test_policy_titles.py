@@ -49,6 +49,12 @@ def scan_policy(before: Any, after: Any, kind: str = "S3::BucketPolicy") -> Find
             [{**READ, "Principal": {**OWN, "Service": "rds.amazonaws.com"}}],
             "rds.amazonaws.com may now call s3:GetObject",
         ),
+        (
+            [READ],
+            [{**READ, "Principal": {"AWS": "AROAEXAMPLE", "Service": "rds.amazonaws.com"}}],
+            "rds.amazonaws.com may now call s3:GetObject",
+        ),
+        ([READ], [{**READ, "Principal": {"AWS": "AROAEXAMPLE"}}], "a trusted role or user was deleted"),
         (READ, WRITE, "role app may now call s3:PutObject"),
         (
             [READ],

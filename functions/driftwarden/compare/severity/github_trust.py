@@ -83,7 +83,7 @@ def _split_subject(conditions: Sequence[Condition], key: str) -> tuple[Condition
 
 
 def _adds_branch(expected: Sequence[Condition], live: Sequence[Condition], key: str, value: str) -> bool:
-    """Return whether a subject is one branch of an expected repository, under the other expected conditions."""
+    """Return whether a subject is one branch of an expected repository, under its other conditions."""
     branch = _BRANCH.fullmatch(value)
     subject, others = _split_subject(expected, key)
     if not (branch and is_literal(value) and subject and covers_conditions(others, live)):

@@ -82,7 +82,7 @@ def classify_identity_grant(resource_type: str, statement: Statement) -> Severit
 
 
 def _allows_everything(statements: Sequence[Statement]) -> bool:
-    """Return whether the Allow statements together have every action on all resources, under any condition."""
+    """Return whether the Allow statements together have every action on all resources."""
     grants = [
         {name: item[name] for name in ("Action", "NotAction") if name in item}
         for item in statements

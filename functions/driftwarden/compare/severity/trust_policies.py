@@ -101,7 +101,7 @@ def _classify_statement(edit: PolicyEdit, statement: Statement) -> Iterator[Seve
 
 
 def _only_adds_session_tags(edit: PolicyEdit, grant: Statement) -> bool:
-    """Return whether a grant is for `sts:TagSession`, and all of its callers could already assume the role."""
+    """Return whether a grant is for `sts:TagSession`, and its callers could already assume the role."""
     if get_actions(grant) != [_TAG_SESSION]:
         return False
     actions = ("sts:assumerole", *_FEDERATED_ACTIONS)

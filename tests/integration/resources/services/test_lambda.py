@@ -11,6 +11,7 @@ import boto3
 import pytest
 
 from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.reports.sentence import build_summary
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts import gaps
 from tests.support.reverts.sandbox import REGION, Sandbox
@@ -396,3 +397,56 @@ class TestPermission:
         assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
         assert self.sandbox.revert() == []
         assert self.sandbox.calls == []
+
+
+class TestAddedPermission:
+    """The console adds a statement for each integration, although a declared one may allow all of them."""
+
+    API = f"arn:aws:execute-api:{REGION}:{ACCOUNT}:abc123"
+
+    @pytest.fixture(autouse=True)
+    def worker(self, sandbox: Sandbox, lambda_client: Any) -> None:
+        self.sandbox, self.client = sandbox, lambda_client
+        sandbox.record("Worker", "AWS::Lambda::Function", "worker", NAME)
+
+    def grant(self, statement: str, **values: str) -> dict[str, str]:
+        request = {
+            **NAME,
+            "Action": "lambda:InvokeFunction",
+            "Principal": "apigateway.amazonaws.com",
+            **values,
+        }
+        self.client.add_permission(StatementId=statement, **request)
+        return request
+
+    def declare(self, **values: str) -> None:
+        self.sandbox.record(
+            "Permission", "AWS::Lambda::Permission", "declared", self.grant("declared", **values)
+        )
+
+    def rate(self) -> dict[str, str]:
+        findings = (item for item in self.sandbox.scan().findings if item.logical_id == "Worker")
+        return {str(item.path[-1]): item.severity.level.value for item in findings}
+
+    def test_covered_statement_is_no_grant(self) -> None:
+        self.declare(SourceArn=f"{self.API}/*")
+        self.grant("covered", SourceArn=f"{self.API}/*/GET/items")
+        (finding,) = self.sandbox.scan().findings
+        assert build_summary(finding).title == "an added statement allows nothing new"
+        self.grant("other", SourceArn=f"{self.API}4/*")
+        self.grant("same", SourceArn=f"{self.API}4/*")
+        assert self.rate() == {"covered": "low", "other": "high", "same": "high"}
+
+    def test_deleted_or_edited_statement_covers_nothing(self) -> None:
+        self.declare(SourceArn=f"{self.API}/prod/*")
+        self.grant("added", SourceArn=f"{self.API}/test/GET/items")
+        self.client.remove_permission(**NAME, StatementId="declared")
+        assert self.rate() == {"added": "high"}
+        self.grant("declared", SourceArn=f"{self.API}/*")
+        assert self.rate() == {"added": "high"}
+
+    @pytest.mark.parametrize(("principal", "level"), [("777788889999", "low"), ("*", "critical")])
+    def test_copy_adds_no_account_but_stays_public(self, principal: str, level: str) -> None:
+        self.declare(Principal=principal)
+        self.grant("copy", Principal=principal)
+        assert self.rate() == {"copy": level}
