@@ -19,6 +19,7 @@ from driftwarden.compare.severity.policy_scope import covers_conditions, find_un
 from driftwarden.compare.severity.values import is_masked
 
 _PUBLIC_ISSUER: Final = "token.actions.githubusercontent.com"
+_PUBLIC_SUBJECT: Final = f"{_PUBLIC_ISSUER}:sub"
 _PROVIDER: Final = re.compile(rf"(?:arn:.*:oidc-provider/)?({re.escape(_PUBLIC_ISSUER)}(?:/[\w-]+)?)")
 """An enterprise can have an issuer of its own, below the public one."""
 _SUBJECT: Final = re.compile(r"repo:(?P<repository>(?P<owner>[^/:]+)[^:]*)(?::.*)?")
@@ -76,6 +77,26 @@ def iter_github_growth(recorded: Sequence[Statement], grant: Statement) -> Itera
             yield GitHubGrowth.OTHER
 
 
+def exempts_only_branches(deny: Statement, live: Sequence[Statement]) -> bool:
+    """Return whether a live Deny covers an expected one, but for more branches of its exempt repositories."""
+    expected = list_conditions(deny)
+    subject = next((item for item in expected if item.is_negated and item.key == _PUBLIC_SUBJECT), None)
+    if subject is None:
+        return False
+
+    def remove_branches(condition: Condition) -> Condition:
+        if condition.key != subject.key or not condition.is_negated:
+            return condition
+        values = frozenset(value for value in condition.values if not _is_branch_of(subject, value))
+        return replace(condition, values=values)
+
+    return any(
+        covers_conditions(map(remove_branches, list_conditions(item)), expected)
+        for item in live
+        if not find_uncovered([deny], [{**item, "Condition": {}}])
+    )
+
+
 def _split_subject(conditions: Sequence[Condition], key: str) -> tuple[Condition | None, list[Condition]]:
     """Return the first condition that lists subjects, if there is one, and all other conditions."""
     subject = next((item for item in conditions if item.key == key and item.lists_texts), None)
@@ -84,9 +105,14 @@ def _split_subject(conditions: Sequence[Condition], key: str) -> tuple[Condition
 
 def _adds_branch(expected: Sequence[Condition], live: Sequence[Condition], key: str, value: str) -> bool:
     """Return whether a subject is one branch of an expected repository, under its other conditions."""
-    branch = _BRANCH.fullmatch(value)
     subject, others = _split_subject(expected, key)
-    if not (branch and is_literal(value) and subject and covers_conditions(others, live)):
+    return subject is not None and covers_conditions(others, live) and _is_branch_of(subject, value)
+
+
+def _is_branch_of(subject: Condition, value: str) -> bool:
+    """Return whether a value names one branch of a repository that a condition lists."""
+    branch = _BRANCH.fullmatch(value)
+    if not (branch and is_literal(value)):
         return False
     # Under an exact operator, a value with a wildcard admits nobody.
     patterns = (

@@ -10,7 +10,7 @@ from itertools import product
 from typing import Final
 
 from driftwarden.compare.severity.exposure import PolicyEdit
-from driftwarden.compare.severity.github_trust import GitHubGrowth, iter_github_growth
+from driftwarden.compare.severity.github_trust import GitHubGrowth, exempts_only_branches, iter_github_growth
 from driftwarden.compare.severity.policies import (
     Statement,
     get_actions,
@@ -71,7 +71,8 @@ def classify_trust_policy(edit: PolicyEdit, added: Sequence[Statement]) -> list[
 
 def classify_lost_denies(edit: PolicyEdit) -> Iterator[Severity]:
     """Rate a removed or weakened Deny that kept federated identities from using a live grant."""
-    for deny, grant in product(edit.lost_denies, filter(is_allow, edit.live)):
+    denies = (item for item in edit.lost_denies if not exempts_only_branches(item, edit.live))
+    for deny, grant in product(denies, filter(is_allow, edit.live)):
         providers = get_principals(grant, "Federated")
         if not has_wildcard_principal(deny):
             providers &= get_principals(deny)

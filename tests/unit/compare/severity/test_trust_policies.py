@@ -117,6 +117,15 @@ def test_removed_deny_admits_federated_identities() -> None:
     assert rate([trust(MAIN)], [trust(), deny]) == FEDERATED
 
 
+@pytest.mark.parametrize(("added", "level"), [(RELEASE, "high"), ("repo:acme/shop:*", "critical")])
+def test_deny_may_exempt_another_branch(added: str, level: str) -> None:
+    before, after = (
+        trust(*subjects, operator="StringNotLike") | {"Effect": "Deny"}
+        for subjects in ([MAIN], [MAIN, added])
+    )
+    assert rate([trust(), before], [trust(), after])[0] == level
+
+
 def test_session_tags_for_a_trusted_account_add_no_account() -> None:
     account = {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "sts:AssumeRole"}
     assert rate([account], [account | {"Action": ["sts:AssumeRole", "sts:TagSession"]}]) == SESSION_TAGS
