@@ -9,7 +9,7 @@ from driftwarden.core.exit_codes import combine_exit_codes
 from driftwarden.core.model import StackRef
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.notifications.outcome import DeliveryOutcome
-from driftwarden.notifications.updates import has_due_topic_updates
+from driftwarden.notifications.updates import has_due_topic_updates, list_topic_news
 from runtime.function import logger, redactor
 from scan_stack.storage import StoredScan
 
@@ -73,6 +73,7 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
     has_confirmed_drift = any(
         finding.assessment.is_drift and finding.revisions.current for finding in scanned
     )
+    is_due = has_due_topic_updates(history)
     report_key = None
     if location:
         report_key = location.key
@@ -89,8 +90,11 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
         "summary": document.summary.model_dump(by_alias=True),
         "report": report_key,
         "alerted": bool(alerts.sent) and not alerts.lacks_subscriber,
-        "repeat": has_confirmed_drift and not has_due_topic_updates(history),
+        "repeat": has_confirmed_drift and not is_due,
         "problems": errors,
     }
+    # A fleet can send the news before the caller looks at the history, which then shows nothing due.
+    if is_due and not alerts.sent and list_topic_news(alerts.sender_facts.content, document.finished_at):
+        response["alertDue"] = True
     logger.info("Scan completed", extra={"result": response})
     return response

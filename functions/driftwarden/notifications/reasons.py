@@ -13,6 +13,7 @@ from driftwarden.findings.model.sent import IN_DIGEST, SentAlert, SentLog
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import SenderKind, Situation
+from driftwarden.notifications.timing import DigestReason
 from driftwarden.notifications.updates import list_updates
 
 _NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
@@ -22,6 +23,15 @@ _GROUPINGS: Final = {
     "inventory": "Alerted at {}, in the fleet's first list of findings.",
     IN_DIGEST: "Its last change needed no alert, and was queued for the digest at {}.",
     "account": "The alert about its account covers it, as of {}.",
+}
+_DIGEST_REASONS: Final[dict[str, str]] = {
+    DigestReason.NO_STACK: "Its resource belongs to no stack, and it is not critical.",
+    DigestReason.SHORT_LIVED_STACK: "It ended with the deletion of a short-lived stack.",
+    DigestReason.NEW_RULE: "The alert about its ignore rule covers it.",
+    DigestReason.END: "The change only ends the finding.",
+    DigestReason.SERVICE: "CloudTrail shows only an AWS service as the author.",
+    DigestReason.KNOWN_AUTHOR: "The author is a tool whose earlier edit of this kind has alerted.",
+    DigestReason.BELOW_SETTING: "Its severity is below `digest_below` in the rule file.",
 }
 
 
@@ -39,7 +49,7 @@ def explain_alerts(
     updates = [u for u in list_updates(history, situation.now) if u.route is Route.TOPIC]
     decision = decide(updates, sent, situation)
     holds = {update.id: update.hold for update in decision.held}
-    deferred_ids = {update.id for update in decision.deferred} - holds.keys()
+    deferred = {update.id: update.sent_alert for update in decision.deferred if update.id not in holds}
 
     in_outage = {update.id for update in decision.silent if update.is_in_outage}
 
@@ -48,8 +58,9 @@ def explain_alerts(
     for update in updates:
         if update.change == "unchanged" or update.id in in_outage:
             unchanged[update.id] = update
-        elif update.id in deferred_ids:
-            waiting[update.id] = "The change needs no alert, and will be in a digest."
+        elif update.id in deferred:
+            reason = _DIGEST_REASONS.get(deferred[update.id].digest_reason, "")
+            waiting[update.id] = f"The change needs no alert, and will be in a digest. {reason}".rstrip()
         elif update.change != "attributed":
             waiting[update.id] = _explain_due(holds.get(update.id), situation, has_publish_failed)
 
@@ -81,6 +92,8 @@ def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[
         yield _GROUPINGS.get(sent.grouping, "Alerted at {}, with other findings.").format(
             format_timestamp(sent.at)
         )
+        if sent.grouping == IN_DIGEST and sent.digest_reason in _DIGEST_REASONS:
+            yield _DIGEST_REASONS[sent.digest_reason]
     elif sent and not finding.is_open and sent.at >= finding.timeline.since:
         yield f"That was announced at {format_timestamp(sent.at)}."
     elif not (finding.is_open or finding.revisions.values):

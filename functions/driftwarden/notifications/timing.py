@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from enum import IntEnum, auto
+from enum import IntEnum, StrEnum, auto
 from itertools import takewhile
 
 from driftwarden.core.model import SeverityLevel, StackId
@@ -29,6 +29,18 @@ class Timing(IntEnum):
     AWAITS_AUTHOR = auto()
     """It would go to the digest, but the next lookup may show another author, which makes it an alert."""
     AT_ONCE = auto()
+
+
+class DigestReason(StrEnum):
+    """Why a change goes to the digest. The value is stored as `SentAlert.digest_reason`."""
+
+    NO_STACK = "noStack"
+    SHORT_LIVED_STACK = "shortLivedStack"
+    NEW_RULE = "newRule"
+    END = "end"
+    SERVICE = "service"
+    KNOWN_AUTHOR = "knownAuthor"
+    BELOW_SETTING = "digestBelow"
 
 
 class TimingRule:
@@ -52,7 +64,7 @@ class TimingRule:
             return Timing.DIGEST
         if changes is None or not changes.is_complete:
             return Timing.AT_ONCE
-        timing = max(self._judge_all(update, changes), default=Timing.AT_ONCE)
+        timing = max(map(_get_timing, self._judge_all(update, changes)), default=Timing.AT_ONCE)
         if timing is Timing.AWAITS_AUTHOR and update.stack in self._deleted_for_digest:
             return Timing.AT_ONCE  # No later scan will look the author up.
         return timing
@@ -65,7 +77,8 @@ class TimingRule:
         changes = update.changes
         if changes is None:
             return None
-        decided = list(takewhile(lambda timing: timing <= Timing.DIGEST, self._judge_all(update, changes)))
+        timings = map(_get_timing, self._judge_all(update, changes))
+        decided = list(takewhile(lambda timing: timing <= Timing.DIGEST, timings))
         items = changes.items[: len(decided)]
         if not items:
             return None
@@ -94,8 +107,22 @@ class TimingRule:
             has_alerted = changes.last_alert.awaits_end and not any(item.is_end for item in changes.items)
             items = (replace(item, is_repeat=self._is_repeat(update, item)) for item in changes.items)
             changes = replace(changes, items=tuple(items))
-        sent_alert = replace(update.sent_alert, grouping=IN_DIGEST, is_digest_only=not has_alerted)
+        sent_alert = replace(
+            update.sent_alert,
+            grouping=IN_DIGEST,
+            digest_reason=self._find_digest_reason(update),
+            is_digest_only=not has_alerted,
+        )
         return replace(update, sent_alert=sent_alert, changes=changes)
+
+    def _find_digest_reason(self, update: Update) -> str:
+        """Return the reason of the last change that goes to the digest."""
+        if update.cause.kind == "destroyed" and update.stack in self._deleted_for_digest:
+            return DigestReason.SHORT_LIVED_STACK
+        if update.changes is None or update.is_minor_unmanaged:
+            return DigestReason.NO_STACK
+        verdicts = reversed([*self._judge_all(update, update.changes)])
+        return next((verdict for verdict in verdicts if isinstance(verdict, DigestReason)), "")
 
     def _is_repeat(self, update: Update, change: FindingChange) -> bool:
         return bool(change.tools) and not self._authors.has_new_author(update, change)
@@ -111,7 +138,7 @@ class TimingRule:
             return change.names
         return ()
 
-    def _judge_all(self, update: Update, changes: FindingChanges) -> Iterator[Timing]:
+    def _judge_all(self, update: Update, changes: FindingChanges) -> Iterator[Timing | DigestReason]:
         last_reset = None
         for change in changes.items:
             yield self._judge(update, changes, change, last_reset)
@@ -120,7 +147,7 @@ class TimingRule:
 
     def _judge(
         self, update: Update, changes: FindingChanges, change: FindingChange, last_reset: FindingChange | None
-    ) -> Timing:
+    ) -> Timing | DigestReason:
         """Apply the first test that matches. `last_reset` is an earlier change of the same update."""
         is_told_by_rule = _is_told_by_rule(changes, change)
         if _is_critical(changes, change) and not is_told_by_rule:
@@ -131,11 +158,17 @@ class TimingRule:
             return Timing.AWAITS_AUTHOR
         if change.breaks_rule:
             return Timing.AT_ONCE
-        if is_told_by_rule or (change.action == "ended" and update.stack in self._deleted_for_digest):
-            return Timing.DIGEST
+        if is_told_by_rule:
+            return DigestReason.NEW_RULE
+        if change.action == "ended" and update.stack in self._deleted_for_digest:
+            return DigestReason.SHORT_LIVED_STACK
         if self._is_immediate(update, changes):
             return Timing.AT_ONCE
+        return self._judge_by_author(update, changes, change, last_reset)
 
+    def _judge_by_author(
+        self, update: Update, changes: FindingChanges, change: FindingChange, last_reset: FindingChange | None
+    ) -> Timing | DigestReason:
         if change.is_end:
             is_news = _is_end_news(update, changes, change)
         else:
@@ -144,7 +177,9 @@ class TimingRule:
             return Timing.AT_ONCE
         if change.can_wait:
             return Timing.AWAITS_AUTHOR
-        return Timing.DIGEST
+        if is_news:
+            return DigestReason.BELOW_SETTING
+        return _find_routine_reason(change)
 
     def _may_wait_for_rule(self, update: Update) -> bool:
         if self._situation.scan_result and update.sent_alert.is_open:
@@ -178,6 +213,21 @@ class TimingRule:
         if change.is_pending:
             return not (change.can_wait and self._authors.may_be_known(update, change))
         return self._authors.has_new_author(update, change)
+
+
+def _get_timing(verdict: Timing | DigestReason) -> Timing:
+    if isinstance(verdict, DigestReason):
+        return Timing.DIGEST
+    return verdict
+
+
+def _find_routine_reason(change: FindingChange) -> DigestReason:
+    """Return why a change is no news. `identities` leaves out an AWS service."""
+    if change.is_end:
+        return DigestReason.END
+    if not change.identities:
+        return DigestReason.SERVICE
+    return DigestReason.KNOWN_AUTHOR
 
 
 def _is_critical(changes: FindingChanges, change: FindingChange) -> bool:

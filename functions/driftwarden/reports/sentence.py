@@ -19,7 +19,10 @@ from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.canonical.policy import has_statements
 from driftwarden.compare.severity.catalog import get_wording
+from driftwarden.compare.severity.leaf_ratings import find_deciding_leaf
+from driftwarden.compare.severity.size import get_leaf_property
 from driftwarden.core.changed_fields import ChangedField, FieldKind, parse_element_step
+from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import ExpectedFrom, Finding, Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
@@ -37,8 +40,11 @@ from driftwarden.reports.policy_titles import build_policy_summary
 from driftwarden.secrets.output.changed_fields import list_changed_fields
 from driftwarden.secrets.output.findings import strip_fingerprints
 
+VALUE_PATH: Final = ("Value",)
+"""A property whose name does not say what changed. Only its resource does."""
+
 _NAME: Final = re.compile(r"\w[\w .:/*+=~-]{0,79}")
-_LONG_NAME: Final = re.compile(r"\w[\w .:/*+=~-]*")
+_LONG_NAME: Final = re.compile(r"/?\w[\w .:/*+=~-]*")
 _VALUE: Final = re.compile(r"[\w .,:/*+=-]{0,40}")
 _UNNAMED_ENTRY: Final = 0
 """A list index, which is printed as "an entry of"."""
@@ -55,6 +61,7 @@ _TRAFFIC_RULE_PATH: Final = re.compile(
 )
 """Matches the printed path of a security group's rule. See `format_rule_key`."""
 _PORT_COUNT: Final = 65_536
+_MAX_EXACT_FLOAT: Final = 2**53
 
 
 class _Change(NamedTuple):
@@ -68,6 +75,11 @@ class _Change(NamedTuple):
     live: Any
     kind: FieldKind = FieldKind.CHANGED
     others: int = 0
+
+    @property
+    def is_nested(self) -> bool:
+        """Whether a value is an object or a list, which a sentence cannot quote."""
+        return any(isinstance(side, Mapping | list) for side in (self.expected, self.live))
 
 
 def _summarize_without_values(finding: Finding) -> Summary:
@@ -93,9 +105,9 @@ def build_summary(finding: Finding) -> Summary:
         it: `the database has a public address (PubliclyAccessible changed from false to true)`.
     """
     if not finding.path:
-        return Summary(_describe_deletion(finding.resource_type))
+        return _describe_deletion(finding.resource_type)
     is_changed_again = finding.status is not None and finding.status.is_changed_again
-    summary = _describe_without_change(finding)
+    summary = replace(_describe_without_change(finding), omits_property=True)
     if summary.text and is_changed_again:
         return summary.add_remark("it changed again")
     if summary.text:
@@ -106,8 +118,7 @@ def build_summary(finding: Finding) -> Summary:
         _describe_fields(finding, change, is_past=False), _describe_fields(finding, change, is_past=True)
     )
     rule_title = _get_rule_title(severity)
-    is_nested = any(isinstance(side, Mapping | list) for side in (change.expected, change.live))
-    if rule_title and (is_nested or _needs_rule_title(severity)):
+    if rule_title and (change.is_nested or _needs_rule_title(severity)):
         return Summary(rule_title).add_detail(summary)
     return summary
 
@@ -117,6 +128,8 @@ def _describe_fields(finding: Finding, change: _Change, *, is_past: bool) -> str
     text = _describe_change(change, finding.kind, is_past=is_past)
     if finding.status and finding.status.is_changed_again and change.live is not ABSENT:
         text = _describe_later_change(change, finding.expected_from, is_past=is_past)
+    if change.path == VALUE_PATH:
+        text = f"the {_format_type(finding.resource_type)}'s {text}"
     if change.others:
         text += f", and {change.others:,} more"
     return text
@@ -175,7 +188,41 @@ def _select_leading_field(finding: Finding) -> _Change:
     if "Condition" in path and ("Statement" in path or has_statements(finding.live)):
         # A condition's value can be a shared secret, such as an external id or a referer.
         return _Change(path[: path.index("Condition") + 1], {}, {}, others=len(others))
-    return _Change(path, expected, live, field.kind, len(others))
+    change = _Change(path, expected, live, field.kind, len(others))
+    return _remove_placeholders(_descend_to_deciding_leaf(change, finding), finding.resource_type)
+
+
+def _descend_to_deciding_leaf(change: _Change, finding: Finding) -> _Change:
+    """Return the value that decided the rating of an added or removed structure, if no rule's title tells."""
+    severity = finding.severity
+    is_high = (severity.built_in_level or severity.level).is_at_least(SeverityLevel.HIGH)
+    is_policy = has_statements(finding.live) or has_statements(finding.expected)
+    if not (change.is_nested and is_high) or is_policy or _get_rule_title(severity):
+        return change
+    path = _to_leaf_path(change.path)
+    difference = Difference(path=path, expected=change.expected, live=change.live)
+    leaf = find_deciding_leaf(difference, finding.resource_type, severity.rule)
+    if leaf is None:
+        return change
+    steps = (_UNNAMED_ENTRY if step == "*" else step for step in leaf.path[len(path) :])
+    return change._replace(path=(*change.path, *steps), expected=leaf.before, live=leaf.after)
+
+
+def _to_leaf_path(path: PropertyPath) -> PropertyPath:
+    """Return a field's path with `*` for each list element, as a `LeafChange` has it."""
+    return tuple("*" if isinstance(step, int) or parse_element_step(step) else step for step in path)
+
+
+def _remove_placeholders(change: _Change, resource_type: str) -> _Change:
+    """Return a change with ABSENT for a value that the reader reports because AWS returned none."""
+    spec = get_leaf_property(resource_type, _to_leaf_path(change.path)).spec
+    if not (spec.is_empty_placeholder or spec.empty == ""):
+        return change
+    if change.live == spec.empty and change.expected is not ABSENT:
+        return change._replace(live=ABSENT)
+    if change.expected == spec.empty and change.live is not ABSENT:
+        return change._replace(expected=ABSENT)
+    return change
 
 
 def _needs_rule_title(severity: Severity) -> bool:
@@ -183,25 +230,22 @@ def _needs_rule_title(severity: Severity) -> bool:
     if severity.rule == "S-ROTATED":
         return True
     level = severity.built_in_level or severity.level
-    if severity.rule.startswith("G-"):
-        # These rules infer their reason from names, so each covers many different settings.
-        return level is SeverityLevel.CRITICAL
     return level.is_at_least(SeverityLevel.HIGH)
 
 
 def summarize_path(resource_type: str, path: PropertyPath, severity: Severity) -> Summary:
     """Return the sentence for a finding whose values are not known, such as `Timeout drifted`."""
     if not path:
-        return Summary(_describe_deletion(resource_type))
+        return _describe_deletion(resource_type)
     ports = _describe_ports(_parse_traffic_rule(format_path(path)))
     if ports and severity.rule in _PUBLIC_PORT_RULES:
-        return Summary(f"{ports} open to the internet")
+        return Summary(f"{ports} open to the internet", omits_property=True)
     text = f"{_format_path(remove_target(path))} drifted"
     rule_title = _get_rule_title(severity)
     if not rule_title:
         return Summary(text)
     if path == (UNMANAGED_PATH,):
-        return Summary(rule_title)
+        return Summary(rule_title, omits_property=True)
     return Summary(rule_title).add_detail(text)
 
 
@@ -282,12 +326,17 @@ def _get_rule_title(severity: Severity) -> str:
     return escape_controls(get_wording(severity).title)
 
 
-def _describe_deletion(resource_type: str) -> str:
+def _describe_deletion(resource_type: str) -> Summary:
+    return Summary(f"the {_format_type(resource_type)} was deleted", omits_property=True)
+
+
+def _format_type(resource_type: str) -> str:
+    """Return the noun for a type, such as `DB instance`."""
     words = _TYPE_WORD.findall(resource_type.rpartition("::")[2]) or ["Resource"]
     for index, word in enumerate(words):
         if not word.isupper():  # An acronym, such as DB, keeps its case.
             words[index] = word.lower()
-    return f"the {' '.join(words)} was deleted"
+    return " ".join(words)
 
 
 def _describe_change(change: _Change, kind: Kind, *, is_past: bool) -> str:
@@ -408,6 +457,8 @@ def _list_plain_steps(path: PropertyPath) -> list[str]:
 
 def _format_value(value: Any) -> str:
     """Format a number, a flag or a plain text. Return "" for anything else."""
+    if isinstance(value, float) and value.is_integer() and abs(value) < _MAX_EXACT_FLOAT:
+        return str(int(value))  # AWS returns some whole numbers with a fraction.
     if isinstance(value, int | float):
         return format_json(value)
     if not is_plain(value, _VALUE):

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.memory.listed_stacks import ListedStacks
+from tests.support.memory.single_resource import SingleResource
 from tests.support.memory.watched_stack import HISTORY, WatchedCloudFormationStack, WatchedStack
 from tests.support.notifications.digests import run_digest
 
@@ -69,6 +72,38 @@ def test_end_does_not_call_the_value_current(stack: WatchedStack) -> None:
     assert set_timeout(stack, 30).startswith(
         "Was medium, and has ended: VisibilityTimeout was 42, not 30 as "
     )
+
+
+@pytest.mark.parametrize(
+    ("later", "title"),
+    [
+        (None, ": VisibilityTimeout is now 120, not 30"),
+        (600, ": earlier edit: VisibilityTimeout was 120"),
+        (30, ": no longer open: VisibilityTimeout was 120"),
+    ],
+)
+def test_digest_calls_only_the_live_value_current(
+    monkeypatch: pytest.MonkeyPatch, later: int | None, title: str
+) -> None:
+    stacks = ListedStacks(monkeypatch, ["Shop"])
+    for seconds, role in [(60, "Tuner"), (120, "Tuner"), (later, "AWSReservedSSO_OnCall_0123456789abcdef")]:
+        if seconds:
+            stacks.set_timeout("Shop", seconds, role)
+            stacks.scan()
+    digest = stacks.send_digest()
+    assert digest and title in digest["subject"]
+    (page,) = (
+        body.decode() for key, body in stacks.account.objects.items() if key.startswith("pages/digests/")
+    )
+    for text in (digest["text"], page):
+        assert ("is now 120" in text) == (later is None)
+
+
+def test_subject_names_the_parameter_whose_value_changed(monkeypatch: pytest.MonkeyPatch) -> None:
+    resource = SingleResource(monkeypatch, "AWS::SSM::Parameter", {"Type": "String", "Value": "off"})
+    resource.scan({"Type": "String", "Value": "on"})
+    subject = json.loads(resource.account.messages[-1]["sqs"])["subject"]
+    assert subject.endswith(": the parameter's Value changed from off to on (it)")
 
 
 def test_end_quotes_the_title_that_alerted(stack: WatchedStack) -> None:

@@ -19,6 +19,7 @@ from driftwarden.findings.tracking.revisions import add_end, add_value
 from driftwarden.notifications.causes import Route, compute_id
 from driftwarden.notifications.changes import ChangeReader, FindingChange
 from driftwarden.notifications.policy import decide
+from driftwarden.notifications.reasons import explain_alerts
 from driftwarden.notifications.recording import record_updates
 from driftwarden.notifications.saving import record_authors
 from driftwarden.notifications.situation import Situation
@@ -271,6 +272,29 @@ def test_digest_below(level: SeverityLevel, steps: list[Revision], outcomes: str
 
 
 @pytest.mark.parametrize(
+    ("level", "steps", "name", "sentence"),
+    [
+        (LOW, [TOOL, TOOL], "knownAuthor", "is a tool whose earlier edit"),
+        (LOW, [SERVICE], "service", "only an AWS service"),
+        (LOW, [TOOL, undo(OTHER)], "end", "only ends the finding"),
+        (HIGH, [PERSON], "digestBelow", "below `digest_below`"),
+        (HIGH, [SERVICE, OTHER], "digestBelow", "below `digest_below`"),
+    ],
+)
+def test_reason_for_the_digest_is_stored_and_explained(
+    level: SeverityLevel, steps: list[Revision], name: str, sentence: str
+) -> None:
+    sender = Sender(settings=AlertSettings(digest_below=level))
+    sender.scan(*steps[:-1])
+    sender.add(steps[-1])
+    ((_, before),) = explain_alerts(sender.histories[A], sender.sent, sender.situation)
+    sender.deliver()
+    ((_, after),) = explain_alerts(sender.histories[A], sender.sent, sender.situation)
+    assert [alert.digest_reason for alert in sender.histories[A].sent.alerts.values()] == [name]
+    assert (sentence in before, sentence in after) == (True, True)
+
+
+@pytest.mark.parametrize(
     "situation",
     [{"manual_stacks": {A}}, {"settings": AlertSettings(every_scan=True)}, {"is_saved": False}],
 )
@@ -422,6 +446,7 @@ def test_end_by_a_new_rule(level: SeverityLevel, is_grouped: bool, outcome: str)
         sender.scan(replace(end("ignored"), severity=make_severity(level)), end_note="a rule hides it")
         == outcome
     )
+    assert {update.sent_alert.digest_reason for update in sender.deferred} <= {"newRule"}
 
 
 def test_each_owner_gets_the_first_alert() -> None:
@@ -514,6 +539,7 @@ def test_deleted_stack(short_lived: set[StackId], level: SeverityLevel, outcome:
     sender.scan(replace(TOOL, severity=make_severity(level)))
     sender.change(A, destroyed_at=NOW, pending_notices=[Notice(kind="stackDestroyed", message="It is gone.")])
     assert sender.scan(replace(end("removed"), severity=make_severity(level)), remains_live=True) == outcome
+    assert {update.sent_alert.digest_reason for update in sender.deferred} <= {"shortLivedStack"}
 
 
 def test_change_in_a_deleted_stack_waits_for_no_author() -> None:

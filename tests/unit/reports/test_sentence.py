@@ -16,9 +16,10 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
-from driftwarden.core.redacted import RedactedPath
+from driftwarden.core.redacted import RedactedPath, mark_redacted
 from driftwarden.core.severity import Wording
 from driftwarden.reports.sentence import (
+    build_summary,
     find_further_reason,
     summarize_finding,
     summarize_path,
@@ -38,12 +39,28 @@ def make_finding(name: str, path: Any, expected: Any = ABSENT, live: Any = ABSEN
         ("DynamoDB::Table", "", ABSENT, ABSENT, "the table was deleted"),
         ("RDS::DBInstance", "", ABSENT, ABSENT, "the DB instance was deleted"),
         ("SQS::Queue", "VisibilityTimeout", 30, 60, "VisibilityTimeout changed from 30 to 60"),
+        ("Logs::LogGroup", "RetentionInDays", 30, 0, "RetentionInDays was removed"),
+        ("Logs::LogGroup", "RetentionInDays", 0, 3653, "RetentionInDays was set to 3653"),
+        ("Glue::Job", "LogUri", "logs", "", "LogUri was removed"),
+        ("Glue::Job", "MaxRetries", 3, 0, "MaxRetries changed from 3 to 0"),
+        ("Glue::Job", "Ratio", 5, 50.0, "Ratio changed from 5 to 50"),
+        ("Glue::Job", "Ratio", 5.0, 5.5, "Ratio changed from 5 to 5.5"),
+        ("A::B", "PublicAccess", False, True, "PublicAccess changed from false to true"),
+        (
+            "A::B",
+            "Options",
+            ABSENT,
+            [{"Path": "/", "Color": "red", "PublicAccess": True}],
+            "Options.PublicAccess was set to true",
+        ),
+        ("A::B", "Options", {"Color": "red", "Encrypted": True}, ABSENT, "Options.Encrypted was removed"),
+        ("A::B", "Options", ABSENT, {"Color": "red"}, "Options was set"),
         ("SQS::Queue", "DelaySeconds", ABSENT, 5, "DelaySeconds was set to 5"),
         ("SQS::Queue", "Tags.team", ABSENT, "shop", "tag team was added"),
         ("SQS::Queue", "Tags.team", "shop", ABSENT, "tag team was removed"),
         ("SQS::Queue", "Tags.team", "shop", "data lake", 'tag team changed from shop to "data lake"'),
-        ("SSM::Parameter", "Value", "a" * 41, "b", "Value changed"),
-        ("SSM::Parameter", "Value", "*** (#1f3a)", "*** (#77aa)", "Value changed"),
+        ("SSM::Parameter", "Value", "a" * 41, "b", "the parameter's Value changed"),
+        ("SSM::Parameter", "Value", "*** (#1f3a)", "*** (#77aa)", "the parameter's Value changed"),
         ("Glue::Table", "Columns", [{"Name": "a"}], [{"Name": "a"}, {"Name": "b"}], "Columns[b] was added"),
         ("Glue::Table", "Columns", [{"N": 1}, {"N": 2}], [{"N": 2}], "an entry of Columns was removed"),
         (
@@ -109,9 +126,16 @@ def test_new_description_of_a_public_rule_opens_no_port() -> None:
     assert summarize_finding(finding) == "SecurityGroupIngress.key.Description was set to x"
 
 
+def test_deciding_leaf_is_named_from_the_redacted_value() -> None:
+    finding = make_finding("A::B", "Options", live={"RoleArn": "arn:aws:iam::111122223333:role/planted"})
+    masked = replace(finding, live=mark_redacted({"RoleArn": "***"}))
+    assert (finding.severity.level, "planted" in repr(build_summary(masked))) == ("high", False)
+
+
 def test_template_mismatch_is_not_called_a_change() -> None:
     finding = make_finding("SQS::Queue", "DelaySeconds", 30, 60, kind=Kind.TEMPLATE_MISMATCH)
     assert summarize_finding(finding) == "DelaySeconds is 60, but the template has 30"
+    assert build_summary(finding).to_past().text == "DelaySeconds was 60, but the template has 30"
 
 
 @pytest.mark.parametrize(

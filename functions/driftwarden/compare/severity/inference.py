@@ -49,22 +49,29 @@ from driftwarden.compare.severity.words import (
     to_snake_case,
 )
 from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.core.severity import Wording
 
 _RESOURCE_SWITCH: Final = re.compile(r"(?:(\w+?)_(?:config_)?)??(?:is_)?(?:enabled?|active|status|state)")
 """`enabled`, `is_active` or `flow_status`. The group is what is switched: `flow`."""
 
 
-_PUBLIC_ACCESS: Final = build_severity("G-PUBLIC", SeverityLevel.CRITICAL, "the setting allows public access")
-_WIDER_ACCESS: Final = build_severity("G-EXPOSE", SeverityLevel.HIGH, "the setting allows more access")
-_WEAKER: Final = build_severity("G-PROTECT", SeverityLevel.HIGH, "a protection was disabled or weakened")
-_OTHER_ACCESS: Final = build_severity("G-ACCESS", SeverityLevel.HIGH, "the setting controls who has access")
-_OTHER_CODE: Final = build_severity("G-CODE", SeverityLevel.HIGH, "other code may run")
-_OTHER_TARGET: Final = build_severity(
-    "G-TARGET", SeverityLevel.HIGH, "requests or data may go to another resource"
-)
-_FEWER_LOGS: Final = build_severity("G-LOG", SeverityLevel.HIGH, "activity is no longer logged")
-_DISABLED: Final = build_severity("G-OFF", SeverityLevel.HIGH, "the resource is disabled")
-_SECURITY_CONTROL: Final = build_severity("G-CONTROL", SeverityLevel.HIGH, "a security control was changed")
+def _build_guess(rule: str, published: str, level: SeverityLevel = SeverityLevel.HIGH) -> Severity:
+    """People read the field and its values. Only documents for programs have the guessed consequence."""
+    wording = Wording(
+        consequence="the severity is inferred from the setting's name or value", published=published
+    )
+    return build_severity(rule, level, wording)
+
+
+_PUBLIC_ACCESS: Final = _build_guess("G-PUBLIC", "the setting allows public access", SeverityLevel.CRITICAL)
+_WIDER_ACCESS: Final = _build_guess("G-EXPOSE", "the setting allows more access")
+_WEAKER: Final = _build_guess("G-PROTECT", "a protection was disabled or weakened")
+_OTHER_ACCESS: Final = _build_guess("G-ACCESS", "the setting controls who has access")
+_OTHER_CODE: Final = _build_guess("G-CODE", "other code may run")
+_OTHER_TARGET: Final = _build_guess("G-TARGET", "requests or data may go to another resource")
+_FEWER_LOGS: Final = _build_guess("G-LOG", "activity is no longer logged")
+_DISABLED: Final = _build_guess("G-OFF", "the resource is disabled")
+_SECURITY_CONTROL: Final = _build_guess("G-CONTROL", "a security control was changed")
 
 
 def infer_severity(leaf: LeafChange, resource_type: str) -> Severity | None:

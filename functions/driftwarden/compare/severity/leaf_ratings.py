@@ -31,6 +31,7 @@ DEFAULT_SEVERITY: Final = build_severity("G5", SeverityLevel.MEDIUM, DEFAULT_WOR
 _LONGER_RETENTION: Final = build_stricter_severity(
     DEFAULT_SEVERITY.rule, DEFAULT_SEVERITY.level, "data is kept longer"
 )
+_MAX_SEARCHED_LEAVES: Final = 200
 _SAFEST: Final = {
     re.compile(r"(?i:true|enabled?)|[A-Z_]+", re.DOTALL): "OFF",  # A switch that is on, or a keyword
     re.compile(r"[A-Z_]+", re.DOTALL): "REQUIRED",  # A keyword, such as OPTIONAL
@@ -60,6 +61,15 @@ def classify_leaves(change: Difference, resource_type: str, access_tags: frozens
         if get_changed_tag_keys(change) & access_keys:
             severities.append(ACCESS_TAG)
     return severities
+
+
+def find_deciding_leaf(change: Difference, resource_type: str, rule: str) -> LeafChange | None:
+    """Return the first leaf of a change that has a severity of this rule by itself, or None."""
+    for leaf in split_change(change)[:_MAX_SEARCHED_LEAVES]:
+        severities = (classify_leaf(leaf, resource_type), rate_size(leaf, resource_type))
+        if any(severity and severity.rule == rule for severity in severities):
+            return leaf
+    return None
 
 
 def is_wording_untrue(

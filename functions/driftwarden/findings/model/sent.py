@@ -25,6 +25,7 @@ class SentAlert:
         is_digest_only: The finding has had no alert since it last opened.
         pending_revisions: Those that had an alert while their author was pending.
         grouping: Why it had no message of its own, such as `cause` or `inventory`; or "".
+        digest_reason: If it went to the digest, the value of its `DigestReason`. Version 0.11.0 stored none.
         incident: The name of the incident that an urgent message opened.
         masked_id: The `TrackedFinding.masked_id` that it showed.
     """
@@ -36,6 +37,7 @@ class SentAlert:
     is_digest_only: bool = False
     pending_revisions: tuple[int, ...] = ()
     grouping: str = ""
+    digest_reason: str = ""
     incident: str = ""
     masked_id: str = ""
 

@@ -99,10 +99,10 @@ def _group_edits(edits: Sequence[StackEdit]) -> list[list[list[StackEdit]]]:
 
 
 def _identify_values(edit: StackEdit) -> tuple[object, ...]:
-    """A policy's title is left out, because it can name the stack's own role or account."""
+    """A sentence with a title is left out, because a policy's can name the stack's own role or account."""
     return tuple(
         sorted(
-            (row.rule, row.summary.removeprefix(row.summary_lead), row.variant, row.is_partly_undone)
+            (row.rule, "" if row.summary_lead else row.summary, row.variant, row.is_partly_undone)
             for row in edit.findings
         )
     )

@@ -31,7 +31,7 @@ from driftwarden.reports.description import (
     describe_end,
 )
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.sentence import format_name, format_property
+from driftwarden.reports.sentence import VALUE_PATH, format_name, format_property
 
 _FAILURE_CAUSES: Final = {
     AwsUnavailable.__name__: "AWS was unavailable",
@@ -254,6 +254,8 @@ def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBui
 
 def _format_name(item: AlertFinding | ResourceResult) -> str:
     name = format_name(shorten_path(item.construct_path), "") or format_name(item.logical_id, "a resource")
+    if isinstance(item, AlertFinding) and (item.path,) == VALUE_PATH:
+        name = format_name(item.physical_id, name)  # A parameter's name says what its value is for.
     return shorten_middle(name, _NAME_LENGTH)
 
 

@@ -55,14 +55,16 @@ class Headline(NamedTuple):
     detail: str = ""
     counts: str = ""
 
+    @property
+    def min_length(self) -> int:
+        """The characters that the first clause needs with the detail and the counts."""
+        return len(self._list_texts()[0] + self._format_detail() + self.counts)
+
     def format(self, limit: int = 255) -> str:
         """Join the parts that fit in `limit` characters. The text loses its last clauses before it is cut."""
-        detail = ""
-        if self.detail:
-            detail = f" ({self.detail})"
-        texts = [self.text[: match.start()] for match in _END_OF_CLAUSE.finditer(self.text)]
+        detail = self._format_detail()
         for end in (detail + self.counts, detail, self.counts, ""):
-            for text in reversed(texts):
+            for text in reversed(self._list_texts()):
                 if len(text + end) <= limit:
                     return text + end
         start = self.text[: max(limit - 3, 0)]
@@ -70,6 +72,14 @@ class Headline(NamedTuple):
         if len(words) > len(start) / 2:  # Otherwise the long word is the news.
             start = words
         return f"{start}..."
+
+    def _list_texts(self) -> list[str]:
+        return [self.text[: match.start()] for match in _END_OF_CLAUSE.finditer(self.text)]
+
+    def _format_detail(self) -> str:
+        if self.detail:
+            return f" ({self.detail})"
+        return ""
 
 
 def format_subject(level: str, kind: str, name: str, summary: Headline | str, location: str = "") -> str:
@@ -83,15 +93,24 @@ def format_subject(level: str, kind: str, name: str, summary: Headline | str, lo
         summary: What happened. It is cut only to leave room for a long name.
         location: The stack's region, if any, after its account where that is needed.
     """
+    if isinstance(summary, str):
+        summary = Headline(summary)
+    start = _format_start(level, kind, name, summary, location)
+    subject = escape_controls(start + summary.format(MAX_SUBJECT_LENGTH - len(start)))
+    return subject.encode("ascii", "replace").decode()[:MAX_SUBJECT_LENGTH]
+
+
+def fits_in_subject(level: str, kind: str, name: str, summary: Headline) -> bool:
+    """Return whether `format_subject` has room for a headline's detail and counts."""
+    return len(_format_start(level, kind, name, summary, "")) + summary.min_length <= MAX_SUBJECT_LENGTH
+
+
+def _format_start(level: str, kind: str, name: str, summary: Headline, location: str) -> str:
     head = f"{level.upper()} [{kind}] "
     place = ": "
     if location:
         place = f" {location}: "
     name = _NESTED_STACK_NAME.sub(r"\1", format_name(name, "a stack"))
     room = MAX_SUBJECT_LENGTH - len(head) - len(place)
-    if isinstance(summary, str):
-        summary = Headline(summary)
-
     name = shorten_middle(name, max(room - len(summary.text + summary.counts), _MIN_NAME_LENGTH))
-    subject = escape_controls(f"{head}{name}{place}{summary.format(room - len(name))}")
-    return subject.encode("ascii", "replace").decode()[:MAX_SUBJECT_LENGTH]
+    return f"{head}{name}{place}"

@@ -214,6 +214,7 @@ class AlertDigestLine(JsonModel):
         default="", description="The start of `title`, or else of `summary`, if parentheses follow it."
     )
     summary_detail: _Text = Field(default="", description="What is in those parentheses.")
+    omits_property: bool = Field(default=False, description="That sentence does not name the property.")
     counts: dict[DigestAction, int] = Field(description="In the order in which the actions first occurred.")
     first_at: Time = Field(description="When a scan saw the first of them.")
     last_at: Time

@@ -69,11 +69,9 @@ def format_extent(stacks: int, accounts: int) -> str:
 
 def _select_warnings(outline: Outline, scan: StackScan) -> list[str]:
     """Return the last warnings, which name the buckets whose rules and acceptances applied."""
-    warnings = scan.report.warnings[-2:]
-    status = scan.history.failed_status
-    if status and any(update.cause.topic == "stackFailed" for update in outline.updates):
-        return [text for text in warnings if status not in text]  # The notice explains the status.
-    return warnings
+    if all(update.cause.topic == "stackFailed" for update in outline.updates):
+        return []  # No rule is involved, and a warning would repeat the notice.
+    return scan.report.warnings[-2:]
 
 
 def _describe_repeats(outline: Outline) -> str:

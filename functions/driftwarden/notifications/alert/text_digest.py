@@ -143,8 +143,7 @@ def _format_summary(lines: Sequence[AlertDigestLine]) -> str:
         return describe_ended_edit(titles, first.counts, summary)
     if len(lines) > 1:
         return summarize_edit([line.sentence.title for line in lines])
-    names_property = format_property(first.path) in summary
-    if first.section == "authors" and not (first.is_open or names_property):  # It can be about an undo.
+    if first.section == "authors" and first.omits_property and not first.is_open:  # It can be about an undo.
         return f"drift of {format_property(first.path)}: {summary}"
     return summary
 
@@ -153,7 +152,7 @@ def _format_detail(line: AlertDigestLine) -> str:
     """Return what the title of several lines does not say of this one."""
     if line.fields:
         return "; ".join(line.fields)
-    if line.section != "ends" and format_property(line.path) in line.summary:
+    if line.section != "ends" and not line.omits_property:
         return shorten_middle(line.summary_detail or line.summary, _MAX_SUMMARY_LENGTH)
     return shorten_middle(line.path, _MAX_PATH_LENGTH)
 

@@ -16,7 +16,7 @@ from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.notifications.alert.build import list_stack_groups
 from driftwarden.notifications.alert.entries import EntryLists
-from driftwarden.notifications.alert.message import MAX_BYTES, Headline, format_subject
+from driftwarden.notifications.alert.message import MAX_BYTES, Headline, fits_in_subject, format_subject
 from driftwarden.notifications.alert.model import AlertChange, AlertDigestLine, AlertDocument, AlertNotice
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.digest.lines import Line
@@ -188,11 +188,9 @@ class DigestMessage:
         self, severity: SeverityLevel | None, headlines: Sequence[Headline]
     ) -> tuple[str, str]:
         """Return the subject with the first headline whose place and count fit, and the first one's text."""
-        for headline in headlines:
-            subject = format_subject(severity or "info", "digest", self.owner or self.deployment, headline)
-            if subject.endswith(headline._replace(text="").format()):
-                break
-        return subject, headlines[0].format()
+        start = (severity or "info", "digest", self.owner or self.deployment)
+        fitting = next((item for item in headlines if fits_in_subject(*start, item)), headlines[-1])
+        return format_subject(*start, fitting), headlines[0].format()
 
 
 def _rank_for_subject(line: Line) -> tuple[bool, bool, int]:
@@ -208,7 +206,7 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
     finding_ids = list(dict.fromkeys(entry.finding.id for entry in entries if entry.finding.id))
     first_at = min(entry.at for entry in entries)
     earlier = [entry.opened_at for entry in entries if entry.opened_at and entry.opened_at < first_at]
-    sentence = leading.summary
+    sentence = leading.heading
     title = ""
     if line.section == "ends":
         sentence = leading.finding.summary
@@ -228,9 +226,10 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
         logical_id=leading.finding.resource.logical_id,
         physical_id=leading.finding.resource.physical_id,
         construct_path=leading.finding.resource.construct_path,
-        summary=leading.summary.text,
+        summary=leading.heading.text,
         summary_lead=sentence.lead,
         summary_detail=sentence.detail,
+        omits_property=sentence.omits_property,
         fields=list(line.fields),
         title=title,
         counts=line.count_actions(),

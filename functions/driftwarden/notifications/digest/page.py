@@ -13,6 +13,7 @@ from driftwarden.core.finding_status import CERTAINTIES
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
+from driftwarden.core.summary import Summary
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.notifications.alert.model import DigestSection
 from driftwarden.notifications.alert.text_digest import SECTIONS, describe_ended_edit
@@ -112,7 +113,7 @@ def _build_edit_key(item: _Item) -> EditKey:
 def _lay_out(edit: Sequence[_Item], digest: Digest, get_url: Callable[[str], str]) -> Row:
     first = edit[0]
     entry = first.leading
-    title = _describe_title(edit)
+    in_title = _find_summary_in_title(edit)
     author = ""
     if entry.authors:
         certainty = max((item.leading.certainty for item in edit), key=CERTAINTIES.index)
@@ -127,13 +128,13 @@ def _lay_out(edit: Sequence[_Item], digest: Digest, get_url: Callable[[str], str
         level=entry.level,
         is_open=first.is_open or first.is_suppressed,
         rating=describe_level(entry.level, is_over=not first.is_open, remains_live=first.is_suppressed),
-        title=title,
+        title=_describe_title(edit),
         resource=entry.finding.resource,
         stack=entry.stack,
         author=author,
         time=format_timestamp(min(times)),
         time_label=describe_found(is_first_of_several=len(times) > 1, is_end=first.section == "ends"),
-        changes=[_lay_out_change(item, digest, title) for item in edit],
+        changes=[_lay_out_change(item, digest, in_title) for item in edit],
         links=links,
     )
 
@@ -145,28 +146,37 @@ def _describe_title(edit: Sequence[_Item]) -> str:
     if first.section == "ends":  # The summary of an end says only why it ended.
         titles = [item.leading.finding.summary.title for item in edit]
         return describe_ended_edit(titles, [first.leading.action], first.leading.summary.text)
-    return summarize_edit(item.leading.summary.title for item in edit)
+    return summarize_edit(item.leading.heading.title for item in edit)
 
 
-def _lay_out_change(item: _Item, digest: Digest, title: str) -> Change:
+def _find_summary_in_title(edit: Sequence[_Item]) -> Summary | None:
+    """Return the summary that `_describe_title` has in full, if there is one."""
+    first = edit[0]
+    summary = first.leading.summary
+    if first.section == "ends" or all(item.leading.summary.title == summary.text for item in edit):
+        return summary
+    return None
+
+
+def _lay_out_change(item: _Item, digest: Digest, in_title: Summary | None) -> Change:
     entry = item.leading
     path = item.path
     if path == UNMANAGED_PATH:
         path = ""
     current = digest.find_live_entry(entry)
     events = [
-        Event(format_timestamp(event.at), event.action, _describe_event(event, item, title))
+        Event(format_timestamp(event.at), event.action, _describe_event(event, item, in_title))
         for event in item.events
     ]
     return Change(entry.finding.id, list(current.fields or [path]), current.policy_diff.splitlines(), events)
 
 
-def _describe_event(entry: DigestEntry, item: _Item, title: str) -> str:
+def _describe_event(entry: DigestEntry, item: _Item, in_title: Summary | None) -> str:
     """Return `Changed, probably by bob: Timeout changed from 3 to 30`, without what the row's head says."""
     text = _VERBS.get(entry.action, entry.action.capitalize())
     is_named_above = bool(entry.authors) and len(item.events) == 1
     if (entry.authors or entry.action in ("set", "undone")) and not is_named_above:
         text += f", {describe_author(entry.authors, entry.certainty)}"
-    if entry.action != "undone" and not title.endswith(entry.summary.text):
+    if entry.action != "undone" and entry.summary != in_title:
         text += f": {entry.summary.text}"
     return text

@@ -64,6 +64,8 @@ class Prop:
         convert_uncaptured: Replaces `convert` if cdkd captured no properties. For properties whose template
             shape differs from the captured shape.
         empty: Value to report if the response omits the property.
+        is_empty_placeholder: `empty` is no value that AWS accepts, such as a retention of 0 days. A title
+            says that the property was removed, as it does for an `empty` of "".
         error_field: Where the response says why it omits the value, which is then a gap and not a removal.
         if_declared: Read this nested field only if the template declares it, because cdkd does not capture it
             or the service chooses a value. A `custom_reader` must do this itself, and no other supports it
@@ -137,6 +139,7 @@ class Prop:
     read: Callable[[ResourceRead], Any] | None = None
     convert_uncaptured: Callable[[Any], Any] | None = None
     empty: Any = ABSENT
+    is_empty_placeholder: bool = False
     error_field: ErrorField | None = None
     if_declared: bool = False
     unreadable_reason: str = ""

@@ -4,20 +4,24 @@ from __future__ import annotations
 
 import io
 import json
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.explain import ExplainOptions
 from driftwarden.cli.commands.explain.stack import explain_stack
+from driftwarden.cli.commands.scan.alerts import describe_alert
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
-from driftwarden.core.errors import DeploymentNotFound, UsageError
+from driftwarden.core.errors import DeploymentNotFound, PublishError, UsageError
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.fleet.deployment.lookup import (
     Deployment,
     FleetScanTarget,
@@ -25,6 +29,9 @@ from driftwarden.fleet.deployment.lookup import (
     StackScanTarget,
 )
 from driftwarden.fleet.deployment.region_search import DescribedStack
+from driftwarden.fleet.deployment.scanners import invoke_scanner
+from driftwarden.reports.document import Notice, ScanReport
+from driftwarden.reports.storage.s3 import ReportBucket
 from scripts.demo.walkthrough import format_message
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke
 from tests.support.memory.commands import list_rows
@@ -103,7 +110,85 @@ def shops(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> Shops:
     return fleet
 
 
+def act_after_scanner(monkeypatch: pytest.MonkeyPatch, action: Callable[[], object]) -> None:
+    """Run an action between the scanner's response and the command's look at the history."""
+
+    def invoke_and_act(*arguments: Any) -> Any:
+        response = invoke_scanner(*arguments)
+        action()
+        return response
+
+    monkeypatch.setattr("driftwarden.cli.commands.scan.run.invoke_scanner", invoke_and_act)
+
+
+def scan_message(name: str) -> str:
+    (result,) = json.loads(invoke("scan", name, "--json").out)
+    return str(result["message"])
+
+
 class TestScan:
+    def test_alert_that_the_fleet_sends_at_once_is_not_denied(
+        self, shops: Shops, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        act_after_scanner(monkeypatch, lambda: shops.wait(1 / 60))
+        shops.edit("Shop1", Policy=PUBLIC)
+        assert (scan_message("Shop1"), len(shops.receive_alerts())) == ("An alert was sent.", 1)
+        assert scan_message("Shop1").startswith("No new alert was sent. The last was sent 20")
+        del shops.account.get("Shop1", "Queue")["Policy"]
+        assert scan_message("Shop1") == "On-call was told that the drift has ended."
+
+    @pytest.mark.parametrize("fault", ["corrupt", "outdated", "denied"])
+    def test_unusable_history_does_not_read_as_no_alert(
+        self, shops: Shops, monkeypatch: pytest.MonkeyPatch, fault: str
+    ) -> None:
+        objects = shops.account.objects
+        key = next(key for key in objects if key.startswith("findings/") and "Shop1" in key)
+        bodies = {"corrupt": b"{", "outdated": objects[key]}
+        shops.wait(0.1)
+        shops.edit("Shop1", Policy=PUBLIC)
+        if fault == "denied":
+            error = PublishError("s3:GetObject failed")
+            monkeypatch.setattr("driftwarden.cli.commands.scan.alerts.load_history", Mock(side_effect=error))
+        else:
+            act_after_scanner(monkeypatch, lambda: objects.update({key: bodies[fault]}))
+        assert scan_message("Shop1").startswith("Whether an alert was sent is unknown")
+
+    def test_news_whose_record_is_gone_does_not_read_as_no_alert(
+        self, shops: Shops, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        shops.edit("Shop1", VisibilityTimeout=5)
+        shops.run()
+        shops.wait(0.1)
+        objects = shops.account.objects
+        key = next(key for key in objects if key.startswith("findings/") and "Shop1" in key)
+        history = FindingHistory.parse(objects[key])
+        notice = Notice(kind="corruptObject", message="An object was replaced.")
+        objects[key] = history.add_notices([notice]).to_json_bytes()
+        act_after_scanner(monkeypatch, lambda: shops.wait(1 / 60))
+        assert "No new alert" not in scan_message("Shop1")
+        assert [alert["kind"] for alert in shops.receive_alerts()] == ["notice"]
+
+    def test_listed_stack_says_that_an_alert_is_sent_or_still_to_come(
+        self, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        stack = WatchedStack(monkeypatch)
+        stack.scan()
+
+        def describe(*, is_sent: bool = False) -> str:
+            deployment = Mock(reports=ReportBucket(Clients(), "reports"))
+            key = max(key for key in stack.objects if key.startswith("reports/"))
+            report = ScanReport.parse(stack.objects[key])
+            return describe_alert(deployment, report, "", is_sent=is_sent, was_due=False)
+
+        assert describe() == ""
+        stack.live["Queue"] = 41
+        stack.scan(fault="Publish")
+        assert describe().startswith("An alert may still follow.")
+        stack.scan()
+        assert describe(is_sent=True) == "An alert was sent."
+        stack.scan()
+        assert describe().startswith("No new alert was sent.")
+
     def test_status_changes_at_once_and_the_fleet_alerts_once(self, shops: Shops) -> None:
         for value, rows, kind in ((5, ["open"], "drift"), (30, [], "resolved")):
             shops.edit("Shop1", VisibilityTimeout=value)

@@ -19,11 +19,11 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.scan import ScanOptions
+from driftwarden.cli.commands.scan.alerts import UNCONFIRMED, describe_alert
 from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.exit_codes import FAILED
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.policies import advise_on_denial
-from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.errors import DeploymentNotFound, DriftwardenError
 from driftwarden.core.exit_codes import CLEAN, INCOMPLETE, combine_exit_codes
 from driftwarden.core.finding_ids import complete_id, is_finding_id
@@ -32,31 +32,19 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.storage.store import load_history, load_supported_history
+from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, translate_aws_errors
 from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
-from driftwarden.notifications.sinks.sns import (
-    find_alerts_topic,
-    get_owner_topic_prefix,
-    is_confirmed,
-    iter_subscriptions,
-)
-from driftwarden.notifications.updates import has_due_topic_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES, build_report_key, parse_stack_paths
 from driftwarden.reports.storage.latest import load_latest_reports
-from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.reports.text import format_report
 from driftwarden.secrets.by_value.redact import Redactor
 
 _MAX_CONCURRENT_SCANS: Final = 8
 _POLL_SECONDS: Final = 2
-_UNCONFIRMED: Final = (
-    "The alert waits, because its topic has no confirmed subscriber. "
-    "Subscribe to the topic, or open the confirmation link that SNS sent."
-)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -136,28 +124,11 @@ def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> Sc
             f"The scan ended with status {body['exitStatus']}, but its report is unreadable. Check that you "
             f"can read s3://{deployment.reports.name} and that the CLI has the deployment's version."
         ) from error
-    alert = _describe_alert(deployment, report, is_sent=body["alerted"])
-    if fleet:
-        history = load_history(deployment.reports, report.stack_id).content
-        if has_due_topic_updates(history):
-            alert = _describe_due_alert(deployment, fleet, history.owner)
+    alert = describe_alert(
+        deployment, report, fleet, is_sent=body["alerted"], was_due=body.get("alertDue", False)
+    )
     message = " ".join([alert, *body["problems"]]).strip()
     return ScanResult(name=report.stack, exit_status=report.exit_status, message=message, report=report)
-
-
-def _describe_alert(deployment: Deployment, report: ScanReport, *, is_sent: bool) -> str:
-    """Say what on-call was told. Return "" if there was nothing to tell."""
-    if report.exit_status != CLEAN:
-        if is_sent:
-            return "An alert was sent."
-        return "No new alert was sent."
-    if not is_sent:
-        return ""
-    findings = load_history(deployment.reports, report.stack_id).content.findings
-    has_ended = any(item.last_ended_at == report.finished_at and not item.is_scan_health for item in findings)
-    if has_ended and not report.findings:
-        return "On-call was told that the drift has ended."
-    return "On-call was sent an update."
 
 
 def _read_report(deployment: Deployment, key: str | None) -> bytes:
@@ -169,24 +140,6 @@ def _read_report(deployment: Deployment, key: str | None) -> bytes:
         return b""
     content, _etag = stored
     return content
-
-
-def _describe_due_alert(deployment: Deployment, fleet: str, owner: str) -> str:
-    """Say that a fleet will send an alert, or that nobody can receive it yet."""
-    promise = f"Fleet {fleet} announces the change within a few minutes"
-    clients = deployment.clients
-    prefix = get_owner_topic_prefix(deployment.main.name)
-    topics = [find_alerts_topic(clients, deployment.get_output(ALERTS_OUTPUT), prefix, owner)]
-    if chat := deployment.main.outputs.get(CHAT_OUTPUT):
-        topics.append(chat)
-    try:
-        subscriptions = [entry for topic in topics for entry in iter_subscriptions(clients, topic)]
-    except AWS_ERRORS:
-        # The responder policy does not allow this request.
-        return f"{promise}, unless the subscription is unconfirmed."
-    if any(map(is_confirmed, subscriptions)):
-        return f"{promise}."
-    return _UNCONFIRMED
 
 
 def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
@@ -232,7 +185,7 @@ def _collect_fleet_results(
         elif report and report.finished_at >= since:
             message = ""
             if stack in waiting:
-                message = _UNCONFIRMED
+                message = UNCONFIRMED
             yield ScanResult(name=stack.name, exit_status=report.exit_status, message=message, report=report)
         else:
             yield ScanResult(name=stack.name, exit_status=INCOMPLETE, message="Not scanned this time.")

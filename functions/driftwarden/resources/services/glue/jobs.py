@@ -102,6 +102,7 @@ JOB = ResourceType(
         "AllocatedCapacity": Prop(
             response_path="AllocatedCapacity",
             empty=0,
+            is_empty_placeholder=True,
             initial_value=UNKNOWN,
             unreadable_reason="Glue derives it from the declared capacity",
             evidence="Job reference: deprecated",
@@ -120,20 +121,23 @@ JOB = ResourceType(
         "JobRunQueuingEnabled": Prop(empty=False),
         "LogUri": Prop(empty=""),
         "MaintenanceWindow": Prop(empty=""),
-        "MaxCapacity": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
+        "MaxCapacity": Prop(empty=0, is_empty_placeholder=True, initial_value=UNKNOWN, evidence=RECORDED),
         "MaxRetries": Prop(empty=0),
         "Name": Prop(read=get_name),
         "NonOverridableArguments": Prop(empty={}, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "NotificationProperty": Prop(
             read=_build_defaulted_reader("NotificationProperty.NotifyDelayAfter", 0)
         ),
-        "NumberOfWorkers": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
+        "NumberOfWorkers": Prop(empty=0, is_empty_placeholder=True, initial_value=UNKNOWN, evidence=RECORDED),
         "Role": Prop(empty=""),
         "SecurityConfiguration": Prop(empty=""),
         "SourceControlDetails": Prop(empty={}),
         "Tags": Prop(tag_list, response_path="tags", empty=[]),
         "Timeout": Prop(
-            empty=0, initial_value=_get_initial_timeout, evidence=f"{RECORDED}; CreateJob reference"
+            empty=0,
+            is_empty_placeholder=True,
+            initial_value=_get_initial_timeout,
+            evidence=f"{RECORDED}; CreateJob reference",
         ),
         "WorkerType": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
     },
