@@ -94,7 +94,7 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
         "problems": errors,
     }
     # A fleet can send the news before the caller looks at the history, which then shows nothing due.
-    if is_due and not alerts.sent and list_topic_news(alerts.sender_facts.content, document.finished_at):
+    if is_due and not alerts.sent and list_topic_news(history, document.finished_at):
         response["alertDue"] = True
     logger.info("Scan completed", extra={"result": response})
     return response

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import pytest
 
@@ -104,6 +106,22 @@ def test_subject_names_the_parameter_whose_value_changed(monkeypatch: pytest.Mon
     resource.scan({"Type": "String", "Value": "on"})
     subject = json.loads(resource.account.messages[-1]["sqs"])["subject"]
     assert subject.endswith(": the parameter's Value changed from off to on (it)")
+
+
+def test_history_without_wordings_keeps_the_title_of_the_rule(monkeypatch: pytest.MonkeyPatch) -> None:
+    def build_bucket(status: str) -> dict[str, Any]:
+        return {"VersioningConfiguration": {"Status": status}}
+
+    resource = SingleResource(monkeypatch, "AWS::S3::Bucket", build_bucket("Enabled"))
+    resource.scan(build_bucket("Suspended"))
+    objects = resource.account.objects
+    key = next(key for key in objects if key.startswith("findings/"))
+    objects[key], count = re.subn(rb',"wording":\{[^}]*\}', b"", objects[key])
+    assert count
+
+    resource.account.deploy("Shop", It=("AWS::S3::Bucket", "it", build_bucket("Suspended")))
+    resource.scan(build_bucket("Suspended"))
+    assert "has ended: versioning is disabled" in resource.email
 
 
 def test_end_quotes_the_title_that_alerted(stack: WatchedStack) -> None:

@@ -247,8 +247,14 @@ def test_announced_failure_has_an_error_of_its_own() -> None:
         "destroyed": (FAILED | {"destroyed": True}, None, {}, {"destroyed": True}),
         "only an alert": ({}, None, {"is_stored": False, "sent": [1]}, {"report": None, "alerted": True}),
         "no subscriber": ({}, None, {"sent": [1], "lacks_subscriber": True}, {"alerted": False}),
-        "known drift": ({}, make_history(make_finding(HIGH), alert=make_sent()), {}, {"repeat": True}),
-        "unsent drift": ({}, make_history(make_finding(HIGH)), {}, {"repeat": False}),
+        "known drift": (
+            {},
+            make_history(make_finding(HIGH), alert=make_sent()),
+            {},
+            {"repeat": True, "alertDue": None},
+        ),
+        "unsent drift": ({}, make_history(make_finding(HIGH)), {}, {"repeat": False, "alertDue": True}),
+        "drift that it sent": ({}, make_history(make_finding(HIGH)), {"sent": [1]}, {"alertDue": None}),
         "pending drift": ({}, make_history(PENDING), {}, {"repeat": False}),
         "only listed": ({}, make_history(make_finding(HIGH, is_drift=False)), {}, {"repeat": False}),
         "outside the scan": (
