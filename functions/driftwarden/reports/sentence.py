@@ -19,10 +19,10 @@ from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.canonical.policy import has_statements
 from driftwarden.compare.severity.catalog import get_wording
+from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.leaf_ratings import find_deciding_leaf
 from driftwarden.compare.severity.size import get_leaf_property
 from driftwarden.core.changed_fields import ChangedField, FieldKind, parse_element_step
-from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import ExpectedFrom, Finding, Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
@@ -200,8 +200,8 @@ def _descend_to_deciding_leaf(change: _Change, finding: Finding) -> _Change:
     if not (change.is_nested and is_high) or is_policy or _get_rule_title(severity):
         return change
     path = _to_leaf_path(change.path)
-    difference = Difference(path=path, expected=change.expected, live=change.live)
-    leaf = find_deciding_leaf(difference, finding.resource_type, severity.rule)
+    structure = LeafChange(path, change.expected, change.live)
+    leaf = find_deciding_leaf(structure, finding.resource_type, severity.rule)
     if leaf is None:
         return change
     steps = (_UNNAMED_ENTRY if step == "*" else step for step in leaf.path[len(path) :])

@@ -63,8 +63,9 @@ def classify_leaves(change: Difference, resource_type: str, access_tags: frozens
     return severities
 
 
-def find_deciding_leaf(change: Difference, resource_type: str, rule: str) -> LeafChange | None:
-    """Return the first leaf of a change that has a severity of this rule by itself, or None."""
+def find_deciding_leaf(structure: LeafChange, resource_type: str, rule: str) -> LeafChange | None:
+    """Return the first leaf of a structure that has a severity of this rule by itself, or None."""
+    change = Difference(path=structure.path, expected=structure.before, live=structure.after)
     for leaf in split_change(change)[:_MAX_SEARCHED_LEAVES]:
         severities = (classify_leaf(leaf, resource_type), rate_size(leaf, resource_type))
         if any(severity and severity.rule == rule for severity in severities):
