@@ -208,7 +208,7 @@ def test_deployment_rollback_warns(sandbox: Sandbox, monkeypatch: pytest.MonkeyP
     calls = api.assert_round_trip("Stage", lambda: api.stage.update(DeploymentId="d2"), "DeploymentId")
     assert [params["DeploymentId"] for _, params in calls] == ["d1"]
     api.stage["DeploymentId"] = "d2"
-    assert any("rolled back" in text for text in sandbox.list_warnings())
+    assert any("serves another deployment" in text for text in sandbox.list_warnings())
 
 
 @pytest.fixture

@@ -220,7 +220,7 @@ def test_task_definition_rollback_warns(containers: Containers) -> None:
         ("UpdateService", ["cluster", "service", "taskDefinition"])
     ]
     containers.update(taskDefinition=newer)
-    assert "by other pipelines are rolled back" in " ".join(containers.sandbox.list_warnings())
+    assert "undoes a later release or rollback" in " ".join(containers.sandbox.list_warnings())
 
 
 def stub_service(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:

@@ -205,12 +205,15 @@ class TestFunction:
         self.sandbox.assert_round_trip("Worker", edit, expect=["ReservedConcurrentExecutions"])
         assert self.sandbox.calls == [("PutFunctionConcurrency", {**NAME, "ReservedConcurrentExecutions": 5})]
 
-    @pytest.mark.parametrize(("recorded", "live", "warns"), [(5, 0, True), (0, 5, True), (5, 7, False)])
-    def test_starting_or_stopping_function_warns(self, recorded: int, live: int, warns: bool) -> None:
+    @pytest.mark.parametrize(
+        ("recorded", "live", "text"), [(5, 0, "can be invoked again"), (0, 5, "are throttled"), (5, 7, "")]
+    )
+    def test_starting_or_stopping_function_warns(self, recorded: int, live: int, text: str) -> None:
         self.reserve(recorded)
         self.sandbox.record("Worker", "AWS::Lambda::Function", "worker", NAME)
         self.reserve(live)
-        assert any("stops or resumes" in warning for warning in self.sandbox.list_warnings()) == warns
+        warnings = [warning for warning in self.sandbox.list_warnings() if "invo" in warning]
+        assert [text in warning for warning in warnings] == [True] * bool(text)
 
     @pytest.mark.parametrize(
         ("name", "value"),
