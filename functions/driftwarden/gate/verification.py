@@ -17,6 +17,7 @@ from driftwarden.remediation.apply.evidence import check_reverted, list_stale_it
 from driftwarden.remediation.model.jobs import build_all_jobs
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.resources.registry import get_new_id_warning
 from driftwarden.scan.stack import StackScanDetails
 
 
@@ -116,7 +117,10 @@ def _confirm_result(result: ResourceRevertResult, verification: Verification) ->
     still_differs = any(change.path in drifted_paths for change in result.remaining)
     if still_differs or name not in list_in_sync(verification):
         return result
-    return result.model_copy(update={"status": RevertStatus.REVERTED, "reason": "", "remaining": []})
+    # The rescan refutes every reason except the warning about a new id.
+    warning = get_new_id_warning(result.type)
+    reason = warning if warning in result.reason else ""
+    return result.model_copy(update={"status": RevertStatus.REVERTED, "reason": reason, "remaining": []})
 
 
 def determine_run_status(

@@ -134,6 +134,19 @@ def find_recreation(type_name: str) -> Recreation | None:
     return declaration.recreation
 
 
+def can_recreate(record: ResourceState) -> bool:
+    """Return whether a revert can put back this resource after its deletion."""
+    recreation = find_recreation(record.resource_type)
+    return recreation is not None and recreation.applies_to(record)
+
+
+def get_new_id_warning(type_name: str) -> str:
+    """Return the warning for a type that is put back under a new physical id, or ""."""
+    if recreation := find_recreation(type_name):
+        return recreation.new_id_warning
+    return ""
+
+
 def get_compound(type_name: str) -> Compound | None:
     """Return the properties of a type that are one value, or None if it has none."""
     declaration = get_declaration(type_name)

@@ -124,7 +124,7 @@ def test_finding_alerts_once_and_ends_when_the_edit_is_undone(cloud: Cloud) -> N
 def test_revert_of_a_stack_also_restores_the_description(cloud: Cloud, direction: str) -> None:
     rule = SingleRule(cloud, direction).deploy()
     rule.edit(Description="temporary")
-    cloud.revert(source="cloudformation")
+    assert cloud.revert(source="cloudformation") == MODIFY
     assert rule.read() == rule.original
     assert "WARNING" not in cloud.text
 
@@ -373,3 +373,14 @@ def test_rule_for_another_group_keeps_that_group(cloud: Cloud, direction: str, p
     (request,) = (params for name, params in cloud.gate.calls.recorded if name in MODIFY)
     assert request["SecurityGroupRules"][0]["SecurityGroupRule"] == {**DATABASE, "ReferencedGroupId": app}
     assert rule.read()["FromPort"] == 5432
+
+
+def test_port_that_was_opened_is_not_taken_for_a_rule_that_was_narrowed(cloud: Cloud) -> None:
+    rule = SingleRule(cloud).deploy()
+    rule.edit("10.0.0.4/32")
+    rule.traffic = SSH
+    rule.add(PUBLIC)
+    cloud.scan()
+    assert cloud.revert(findings=cloud.get_offered_ids()) == ["RevokeSecurityGroupIngress"]
+    assert "may be Db" not in cloud.text
+    assert rule.read()["CidrIpv4"] == "10.0.0.4/32"

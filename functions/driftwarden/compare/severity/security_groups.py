@@ -152,6 +152,18 @@ def classify_egress(before: Any, after: Any) -> list[Severity]:
     return _classify_not_widened(old_rules, new_rules)
 
 
+def is_widened_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+    """Return whether a live rule is a declared one with either a wider peer or more ports.
+
+    A rule that is wider in both covers rules that have nothing to do with it.
+    """
+    if sum(bool(declared.get(name)) for name in ("CidrIp", "CidrIpv6", *_PEER_FIELDS)) > 1:
+        return False  # cdkd creates a rule for each peer.
+    old = TrafficRule.from_properties(declared)
+    new = TrafficRule.from_properties(live)
+    return new.covers(old) and (new.peer == old.peer or replace(new, peer=old.peer) == old)
+
+
 def classify_acl_entry(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Severity]:
     """Classify a change to a network ACL entry. An entry that denies traffic is stricter if it is wider."""
     if is_masked(before) or before.get("Icmp") != after.get("Icmp"):

@@ -54,9 +54,14 @@ _TARGET_PROPERTIES: Final = {
 """By service: the properties that name the authorized resource, and the prefix of its name in an ARN."""
 
 _PEER_PROPERTIES: Final = {
+    "ec2:AuthorizeSecurityGroupEgress": (),
+    "ec2:AuthorizeSecurityGroupIngress": (),
     "ec2:ModifySecurityGroupRules": ("sourcesecuritygroupid", "destinationsecuritygroupid"),
 }
-"""By action: the properties that name further targets in any account (pulumi-aws issue 6373)."""
+"""By action on a group's rules: the properties that name further targets in any account.
+
+A new rule needs no permission on the group that it names, but a modified one does (pulumi-aws issue 6373).
+"""
 
 _VARIANTS: Final = (
     # Requests name an IAM entity without its path, but IAM authorizes the ARN with it.

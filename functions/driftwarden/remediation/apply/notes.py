@@ -12,9 +12,10 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import PropertyPath
+from driftwarden.core.model import Outcome, PropertyPath
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
 from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.resources.registry import get_new_id_warning
 from driftwarden.scan.resource.result import ResourceScanResult
 
 
@@ -65,3 +66,10 @@ def add_follow_ups(result: RevertResult, job: RevertJob) -> RevertResult:
         return result
     steps = {step for item in job.items for step in item.follow_ups}
     return replace(result, follow_ups=tuple(sorted(steps)))
+
+
+def add_new_id_warning(result: RevertResult, scanned: ResourceScanResult) -> RevertResult:
+    """Return the result with a warning if the resource was put back under a new physical id."""
+    if not result.status.is_applied or scanned.resource.outcome is not Outcome.DELETED:
+        return result
+    return result.add_note(result.status, get_new_id_warning(result.resource_type))

@@ -14,7 +14,13 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome
 from driftwarden.remediation.apply.child_removal import ChildRemover, RemovalClientFactory
 from driftwarden.remediation.apply.evidence import check_reverted
-from driftwarden.remediation.apply.notes import add_blocked, add_follow_ups, add_withheld, find_withheld
+from driftwarden.remediation.apply.notes import (
+    add_blocked,
+    add_follow_ups,
+    add_new_id_warning,
+    add_withheld,
+    find_withheld,
+)
 from driftwarden.remediation.apply.replanning import PlanNotApplicable, Replanner
 from driftwarden.remediation.apply.writer import ResourceWriter
 from driftwarden.remediation.model.items import PlanItem
@@ -75,6 +81,7 @@ class ResourceReverter:
             result = job.build_result(RevertStatus.UNRESOLVABLE)
 
         result = add_follow_ups(result, sendable)
+        result = add_new_id_warning(result, scanned)
         # The update itself may have failed to put something back, which blocks more removals.
         blocked_after = self.put_backs.find_blocked(job.logical_id)
         result = add_blocked(result, scanned, blocked_after, skipped=job.paths - sendable.paths)

@@ -49,7 +49,7 @@ class ResourceChecks:
         self.scanner = scanner
         self.only = only
         self.deletions = DeletionChecker(scanner, compare_snapshot)
-        self.safeguards = SafeguardFinder(result, scanner, self.deletions)
+        self.safeguards = SafeguardFinder(result, scanner, self.deletions, only)
 
     def is_selected_by_path(self, difference: Difference) -> bool:
         """Return whether the scan selects a difference by its own path."""

@@ -37,7 +37,8 @@ from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.remediation.model.items import ItemKey, PlannedChange
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.plan.selection import PlanIndex, select_paths, select_resources
-from driftwarden.remediation.safeguards.replacements import find_required_put_backs
+from driftwarden.remediation.safeguards.replacements import find_required_put_backs, is_widened_into
+from driftwarden.remediation.safeguards.rules import RESTORES_GRANT
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.stack import StackScanDetails
@@ -78,6 +79,7 @@ class Partner:
 
     Attributes:
         is_coupled: The two values only work together. Otherwise, `requested` may have replaced this one.
+        is_widened: `requested` allows all that this deleted resource did, so restoring it reopens nothing.
         exclusion: Why it does not join the request. None if it joins.
         guard: The safeguard or concern of its write, if that excludes it.
     """
@@ -85,6 +87,7 @@ class Partner:
     finding: Finding
     requested: Finding
     is_coupled: bool
+    is_widened: bool = False
     exclusion: Exclusion | None = None
     guard: str = ""
 
@@ -210,7 +213,8 @@ def _iter_partners(requested: Sequence[Finding], scan: StackScanDetails) -> Iter
             if other.id in coupled:
                 yield Partner(finding=other, requested=finding, is_coupled=True)
             elif (other.logical_id, other.path) in replaced and not _is_other_setting(finding, other):
-                yield Partner(finding=other, requested=finding, is_coupled=False)
+                is_widened = not other.path and is_widened_into(scan.state.records[other.logical_id], finding)
+                yield Partner(finding=other, requested=finding, is_coupled=False, is_widened=is_widened)
 
 
 def _build_item(finding: Finding, scan: StackScanDetails) -> PlannedChange:
@@ -353,6 +357,8 @@ def _check_write(partner: Partner, trial: PlanIndex) -> Partner:
         return replace(partner, exclusion=Exclusion.NOT_WRITABLE)
     if not trial.undoes(partner.requested):
         return replace(partner, exclusion=Exclusion.REQUEST_REFUSED)
+    if partner.is_widened and item.safeguard == RESTORES_GRANT.reason:
+        return partner
     guard = item.safeguard or item.concern
     is_only_unknown = item.concern_kind is ConcernKind.UNKNOWN and not item.safeguard
     if not guard or (partner.is_coupled and is_only_unknown):

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from driftwarden.core.model import Outcome
-from driftwarden.resources.registry import find_recreation
+from driftwarden.resources.registry import can_recreate
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -27,7 +27,7 @@ def prepare_recreation(result: ResourceScanResult, scanner: ResourceScanner) -> 
     # A revert must not create what may never have been deployed.
     if not record.is_deployed.is_yes or record.is_missing:
         return result
-    if not find_recreation(record.resource_type):
+    if not can_recreate(record):
         return result
 
     record = replace(record, cdkd_capture=None)

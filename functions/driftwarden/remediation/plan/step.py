@@ -41,6 +41,7 @@ from driftwarden.remediation.write.desired import DesiredProperties, add_expecte
 from driftwarden.remediation.write.dry_run import Blocker, DryRunner, exclude_properties
 from driftwarden.remediation.write.item_write import ItemWrite
 from driftwarden.remediation.write.scope import is_written, list_written_paths
+from driftwarden.resources.registry import get_new_id_warning
 from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import MASK, ResolvedBaseline
@@ -231,6 +232,8 @@ class StepPlanner:
             yield UpdateWarning(f"a value names {unread}, which could not be read and may no longer exist")
         yield from list_conflict_warnings(self.record, complete.desired, self.context)
         if self.is_recreation:
+            if new_id := get_new_id_warning(self.record.resource_type):
+                yield UpdateWarning(new_id)
             return
         # For example, two writes each remove a field, and together they leave an object empty.
         for warning in list_warnings(self.record, complete.desired, self.live):

@@ -20,7 +20,8 @@ from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.elements import get_element, get_property, replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, ForeignResource, SeverityLevel
+from driftwarden.core.model import ABSENT, ForeignResource, PropertyPath, ResourceState, SeverityLevel
+from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.model import Safeguard
 from driftwarden.remediation.safeguards.patterns import (
@@ -29,7 +30,7 @@ from driftwarden.remediation.safeguards.patterns import (
     loses_deny_statement,
     loses_tool_marker,
 )
-from driftwarden.resources.registry import get_declared_properties, locate_in_parent
+from driftwarden.resources.registry import can_recreate, get_declared_properties, locate_in_parent
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
 from driftwarden.resources.spec.warnings import list_cases, select_case
@@ -58,11 +59,16 @@ _HAS_TOOL_MARKER: Final = Safeguard(
 
 
 class LiveValueChecker:
-    """Checks whether the live values of one resource may be needed."""
+    """Checks whether the live values of one resource may be needed. `only` is what the revert selects."""
 
     def __init__(
-        self, result: ResourceScanResult, scanner: ResourceScanner, deletions: DeletionChecker
+        self,
+        result: ResourceScanResult,
+        scanner: ResourceScanner,
+        deletions: DeletionChecker,
+        only: ResourceSelector,
     ) -> None:
+        self._only = only
         self._result = result
         self._scanner = scanner
         self._deletions = deletions
@@ -141,9 +147,9 @@ class LiveValueChecker:
         if other_resources_add_elements and self._has_deleted_attachment(prop):
             yield _REPLACES
         if other_resources_add_elements:
-            yield from self._check_declared_elements(prop)
+            yield from self._check_declared_elements(prop, difference.path)
 
-    def _check_declared_elements(self, prop: PropertyContext) -> Iterator[Safeguard]:
+    def _check_declared_elements(self, prop: PropertyContext, path: PropertyPath) -> Iterator[Safeguard]:
         """Yield a safeguard for each missing element, such as a rule, that any stack declares separately."""
         record = self._result.record
         context = self._scanner.context
@@ -152,22 +158,37 @@ class LiveValueChecker:
             element = locate_in_parent(other.resource_type, other.properties)
             if element is None or element.physical_id != record.physical_id:
                 continue
-            if get_element(record.resource_type, self._result.live, element.path) is ABSENT:
-                name = other.logical_id
-                if isinstance(other, ForeignResource):
-                    name += f" of stack {other.stack.name}"
-                consequence = (
-                    f"it may be {name} after an edit, which is then deleted; revert that resource instead"
-                )
-                yield replace(_REPLACES, consequence=consequence)
+            if get_element(record.resource_type, self._result.live, element.path) is not ABSENT:
+                continue
+            name = other.logical_id
+            if isinstance(other, ForeignResource):
+                name += f" of stack {other.stack.name}"
+            elif self._is_put_back(other) or self._is_other_element(other, path):
+                continue
+            consequence = (
+                f"it may be {name} after an edit, which is then deleted; revert that resource instead"
+            )
+            yield replace(_REPLACES, consequence=consequence)
+
+    def _is_other_element(self, sibling: ResourceState, path: PropertyPath) -> bool:
+        """Return whether a resource was edited in place, and is now another element than that at `path`."""
+        element = locate_in_parent(sibling.resource_type, self._deletions.read_live(sibling) or {})
+        return element is not None and element.path != path
+
+    def _is_put_back(self, sibling: ResourceState) -> bool:
+        """Return whether the revert restores a deleted resource. The removal then waits for it."""
+        name = sibling.logical_id
+        return self._only.names(name, ()) and can_recreate(sibling) and self._deletions.is_deleted(name)
 
     def _has_deleted_attachment(self, prop: PropertyContext) -> bool:
-        """Return whether a resource that adds to this one's lists, such as a role's policy, was deleted."""
+        """Return whether a resource that adds to this one's lists, such as a role's policy, stays deleted."""
         record = self._result.record
         # An inline policy can replace a managed one, and the reverse, so check all such lists.
         for shared_list in (prop, *list_shared_lists(record)):
             for sibling in list_owning_siblings(record, self._scanner.context, shared_list):
-                if not is_skipped(sibling.resource_type) and self._deletions.is_deleted(sibling.logical_id):
+                if is_skipped(sibling.resource_type) or self._is_put_back(sibling):
+                    continue
+                if self._deletions.is_deleted(sibling.logical_id):
                     return True
         return False
 

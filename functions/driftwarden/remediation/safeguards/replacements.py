@@ -12,7 +12,7 @@ same policy effect (`Allow` or `Deny`), and either:
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, Final, NamedTuple
@@ -23,10 +23,12 @@ from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_property
 from driftwarden.compare.severity.policies import extract_statements
 from driftwarden.compare.severity.policy_scope import find_uncovered
+from driftwarden.compare.severity.security_groups import is_widened_rule
+from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.remediation.model.items import ItemKey, PlanItem
-from driftwarden.resources.registry import find_parent_type, get_declaration
+from driftwarden.resources.registry import find_parent_type, get_declaration, locate_in_parent
 from driftwarden.resources.spec.siblings import list_or_empty, refers_to
 from driftwarden.resources.spec.tags import is_tag_property
 
@@ -153,6 +155,17 @@ def _names_removed_child(put_back: _Change, removal: _Change) -> bool:
     if child_id not in iter_strings(put_back.live):
         return False
     return any(refers_to(value, removal.record) for value in put_back.record.properties.values())
+
+
+def is_widened_into(deleted: ResourceState, added: Finding) -> bool:
+    """Return whether an added element is a deleted security group rule of the same list, only wider.
+
+    To put that rule back then allows nothing that is not allowed now.
+    """
+    element = locate_in_parent(deleted.resource_type, deleted.properties)
+    if element is None or element.path[:-1] != added.path[:-1] or not isinstance(added.live, Mapping):
+        return False
+    return is_widened_rule(deleted.properties, added.live)
 
 
 def list_alternatives(record: ResourceState, name: str) -> tuple[str, ...]:

@@ -20,6 +20,7 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, ResourceState, SecretText, SeverityLevel
 from driftwarden.core.property_paths import map_leaves, overlaps
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.live_values import LiveValueChecker
@@ -51,7 +52,7 @@ _ACCEPTED: Final = Safeguard(
 )
 
 
-_RESTORES_GRANT: Final = Safeguard(
+RESTORES_GRANT: Final = Safeguard(
     "the revert restores a grant whose deletion may have been incident response",
     SeverityLevel.HIGH,
     "the access that it grants is possible again",
@@ -70,12 +71,16 @@ _LOSSY_TEXT: Final = Safeguard(
 
 
 class SafeguardFinder:
-    """Finds the safeguards for the differences of one resource."""
+    """Finds the safeguards for the differences of one resource. `only` is what the revert selects."""
 
     def __init__(
-        self, result: ResourceScanResult, scanner: ResourceScanner, deletions: DeletionChecker | None = None
+        self,
+        result: ResourceScanResult,
+        scanner: ResourceScanner,
+        deletions: DeletionChecker | None = None,
+        only: ResourceSelector = SELECT_ALL,
     ) -> None:
-        self._live_values = LiveValueChecker(result, scanner, deletions or DeletionChecker(scanner))
+        self._live_values = LiveValueChecker(result, scanner, deletions or DeletionChecker(scanner), only)
         self._custom_resources = CustomResources(scanner.context)
         self._result = result
         self._scanner = scanner
@@ -122,7 +127,7 @@ class SafeguardFinder:
         if self._writes_damaged_text(difference):
             found.append(_LOSSY_TEXT)
         if _is_detached(difference) and _is_grant(self._result.record):
-            found.append(_RESTORES_GRANT)
+            found.append(RESTORES_GRANT)
         return found
 
     def _undoes_accepted_change(self, difference: Difference) -> bool:

@@ -178,19 +178,24 @@ class CustomWrite:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Recreation:
-    """How to put back a deleted attachment. Only for types that hold no data and keep their physical id.
+    """How to put back a deleted attachment. Only for types that hold no data.
 
     Attributes:
         writes: A `Write` sends its `params` and every declared property, by name or `Prop.request_path`.
         is_grant: Whether the attachment can allow access, so that it is restored only if it is selected. A
             policy that only denies never is a grant.
         requires: Returns the attachments of the stack without which AWS rejects a write to the resource.
+        applies_to: Whether a resource can be put back, and is then found by the type's reader.
+        new_id_warning: If AWS generates a new physical id, what that means for the stack, which keeps the old
+            one. The plan and the result show it.
     """
 
     writes: tuple[Write | CustomWrite, ...]
     _: KW_ONLY
     is_grant: bool = True
     requires: Callable[[ResourceState, SiblingLookup], list[ResourceState]] = lambda *_: []
+    applies_to: Callable[[ResourceState], bool] = lambda _: True
+    new_id_warning: str = ""
 
 
 AnyWrite: TypeAlias = "Write | TagWrite | ListWrite | CustomWrite"

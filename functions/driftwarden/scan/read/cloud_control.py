@@ -16,7 +16,7 @@ from driftwarden.core.model import (
     ResourceState,
     UnsupportedResource,
 )
-from driftwarden.resources.registry import find_parent_type, get_declaration
+from driftwarden.resources.registry import can_recreate, find_parent_type, get_declaration, get_new_id_warning
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.resources.spec.deletion import is_deleted_status, list_status_paths
 from driftwarden.resources.spec.responses import get_path
@@ -35,6 +35,7 @@ def read_with_cloud_control(context: ReadContext) -> ReadResult:
     """Read a resource with Cloud Control, and with its service's own API where the type declares that.
 
     - If the resource is found, the type's `supplement` reads the properties that Cloud Control omits.
+    - If it is not found, but may have been put back under a new id, the type's own reader decides.
     - If it is unsupported, or its deletion is unconfirmed, the type's `fallback_reader` decides.
     """
     result = _get_resource(context)
@@ -42,6 +43,9 @@ def read_with_cloud_control(context: ReadContext) -> ReadResult:
     declaration = get_declaration(record.resource_type)
     if isinstance(result, LiveResource) and declaration and declaration.supplement:
         return _add_supplement(result, declaration.supplement, context)
+    may_have_new_id = get_new_id_warning(record.resource_type) and can_recreate(record)
+    if result == DeletedResource() and declaration and may_have_new_id:
+        return _read_with(declaration, context)
 
     # With a `source_id`, we derived the identifier from CloudFormation's id, so it may be wrong.
     is_unconfirmed_deletion = result == DeletedResource() and bool(record.source_id)

@@ -18,7 +18,7 @@ from driftwarden.core.faults import Fault
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.model import NotComparedCause, Outcome, Properties, PropertyPath, ResourceState
 from driftwarden.core.redacted import RedactedPath
-from driftwarden.resources.registry import find_recreation, list_watched_names
+from driftwarden.resources.registry import can_recreate, list_watched_names
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.resource.additions import Addition, ScannedChildren
 from driftwarden.scan.resource.hashing import to_display_value
@@ -150,7 +150,7 @@ class ResourceScanResult:
         resource_type = self.record.resource_type
         path = difference.path
         if not path:  # The whole resource was deleted.
-            return find_recreation(resource_type) is not None
+            return can_recreate(self.record)
 
         prop = get_property(resource_type, path)
         is_setting = path[0] in prop.rules.schema.root.properties and not prop.read_only

@@ -6,6 +6,9 @@ its protocol, ports and peer.
 
 An edit in place cannot change the kind of the peer, as from an address range to a group
 (SecurityGroupRuleRequest reference). So the same operation can always undo it.
+
+A deleted rule is put back under a new id. CloudFormation's handlers are not public, so the effect on a later
+deploy is inferred from the schema, in which the id is the primary identifier, and from the handler contract.
 """
 
 from __future__ import annotations
@@ -51,11 +54,15 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, get_path
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.writes import RequestBody, Write
+from driftwarden.resources.spec.writes import Recreation, RequestBody, Write
 
 _TRAFFIC: Final = ("IpProtocol", "FromPort", "ToPort")
 _OWNER: Final = "SourceSecurityGroupOwnerId"
 _DESCRIBE_RULES: Final = Call("DescribeSecurityGroupRules", detects_deletion=False)
+_NEW_ID_WARNING: Final = (
+    "the restored rule has a new id, and the stack keeps the old one, so a deploy that changes the rule may "
+    "fail, and one that removes or replaces it may leave the restored rule in the group"
+)
 _RESPONSE_PATHS: Final = {
     "CidrIp": "CidrIpv4",
     "DestinationPrefixListId": "PrefixListId",
@@ -245,6 +252,48 @@ def _build_modification(update: ResourceUpdate, _: dict[str, Any]) -> dict[str, 
     return {"GroupId": update.live["GroupId"], "SecurityGroupRules": [change]}
 
 
+def _changes_only_description(direction: str, update: ResourceUpdate) -> bool:
+    """A modification of any other value sets the description too."""
+    return update.drifted.isdisjoint(_list_members(direction))
+
+
+def _can_authorize(direction: str, record: ResourceState) -> bool:
+    """A rule is found again by the ids of its group and peer. An ingress rule's physical id has the first."""
+    has_ids = bool(record.properties.get("GroupId") and _list_peers(record.properties))
+    return has_ids and (direction == "Egress" or record.provisioned_by != "cc-api")
+
+
+def _check_groups_exist(update: ResourceUpdate) -> None:
+    """Refuse a rule of a deleted group, or from one. A source with an owner may be in another account."""
+    rule = update.desired
+    groups = [rule["GroupId"]]
+    if rule.get("SourceSecurityGroupId") and not rule.get(_OWNER):
+        groups.append(rule["SourceSecurityGroupId"])
+    for group in groups:
+        request = {"GroupIds": [group]}
+        response = update.call_read("DescribeSecurityGroups", request, not_configured_codes=NOT_FOUND_CODES)
+        if response is ABSENT:
+            raise UpdateFailed(f"the group {group} was deleted; recreate that first, or change the template")
+
+
+def _build_authorization(direction: str, update: ResourceUpdate, _: dict[str, Any]) -> dict[str, Any]:
+    permission = build_permission(update.desired, PEER_FIELDS_BY_DIRECTION[direction])
+    return {"GroupId": update.desired["GroupId"], "IpPermissions": [permission]}
+
+
+def _build_recreation(direction: str) -> Recreation:
+    authorize = Write(
+        f"AuthorizeSecurityGroup{direction}",
+        body=RequestBody.CUSTOM,
+        check=_check_groups_exist,
+        finalize_request=partial(_build_authorization, direction),
+        already_applied_codes=("InvalidPermission.Duplicate",),
+    )
+    return Recreation(
+        (authorize,), applies_to=partial(_can_authorize, direction), new_id_warning=_NEW_ID_WARNING
+    )
+
+
 def _locate_in_group(direction: str, rule: Properties) -> ParentElement | None:
     if not _list_peers(rule) or is_hidden(pick_present(rule, *_TRAFFIC, *PEERS)):
         return None
@@ -266,6 +315,7 @@ def _build_rule_type(direction: str, properties: Mapping[str, Prop], **fields: A
     describe = Write(
         f"UpdateSecurityGroupRuleDescriptions{direction}",
         body=RequestBody.CUSTOM,
+        when=partial(_changes_only_description, direction),
         finalize_request=partial(_build_description_request, direction),
     )
     modify = Write(
@@ -283,7 +333,8 @@ def _build_rule_type(direction: str, properties: Mapping[str, Prop], **fields: A
         extra_read_calls=(_DESCRIBE_RULES,),
         properties=dict(sorted({**members, **properties, "Description": Prop(write=describe)}.items())),
         compound=compound,
-        writes=(describe, modify),  # The first names the rule by its live values.
+        writes=(describe, modify),
+        recreation=_build_recreation(direction),
         update_handler=UpdateHandler(
             service_properties=compound.members, evidence="Registry schema: these are create-only"
         ),

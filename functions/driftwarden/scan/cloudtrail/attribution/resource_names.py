@@ -17,6 +17,7 @@ from urllib.parse import unquote
 
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_leaves, iter_strings
+from driftwarden.resources.registry import get_compound
 from driftwarden.resources.spec.identity import classify_id
 from driftwarden.resources.spec.writes import CustomWrite
 from driftwarden.scan.cloudtrail.attribution.events import get_resource_references, is_service_write
@@ -82,9 +83,12 @@ def _split_name(identifier: str) -> list[str]:
 
 
 def _list_identifiers(resource: ResourceState) -> list[str]:
-    """Return the physical id and the resource's own ARN, which can have a generated id instead of a name."""
+    """Return the physical id, and those that can have a generated id instead of a name, such as the ARN."""
     arn_names = ("Arn", resource.resource_type.rpartition("::")[2] + "Arn")
     identifiers = [resource.physical_id, *(resource.attributes.get(name) for name in arn_names)]
+    if get_compound(resource.resource_type):
+        # The physical id has the declared values, which an edit in place changes. cdkd records `Id`.
+        identifiers += [resource.source_id, resource.attributes.get("Id")]
     return [text for text in identifiers if isinstance(text, str) and split_names(text)]
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.model import UNKNOWN, ResourceState
@@ -33,6 +34,8 @@ OLD_SERVICE_ARN = arn("ecs", "service/web")
 RULE = make_resource("Events::Rule", "hourly")
 TOPIC = make_resource("SNS::Topic", arn("sns", "news"))
 PROXY = make_resource("RDS::DBProxy", "shop", {"DBProxyArn": arn("rds", "db-proxy:prx-01")})
+GROUP_RULE = make_resource("EC2::SecurityGroupIngress", "sg-01|tcp|5432|5432")
+WIDER_PORTS = {"GroupId": "sg-01", "SecurityGroupRuleId": "sgr-01", "FromPort": 0, "ToPort": 65535}
 
 
 @table(
@@ -112,6 +115,13 @@ PROXY = make_resource("RDS::DBProxy", "shop", {"DBProxyArn": arn("rds", "db-prox
             {"networkAclId": "acl-01", "ruleNumber": 100, "egress": False},
             True,
         ),
+        "group rule by CloudFormation's id": (replace(GROUP_RULE, source_id="sgr-01"), WIDER_PORTS, True),
+        "group rule of cdkd": (
+            replace(GROUP_RULE, attributes={"Id": "sgr-01"}),
+            WIDER_PORTS,
+            True,
+        ),
+        "another rule of that group": (replace(GROUP_RULE, source_id="sgr-02"), WIDER_PORTS, False),
         "ARN without the name": (PROXY, {"resourceName": PROXY.attributes["DBProxyArn"]}, True),
         "type without known fields": (make_resource("Lightsail::Disk", "data"), {"volumeName": "data"}, True),
         "resource without an id": (make_resource("SQS::Queue", ""), {"name": "orders"}, False),
