@@ -1,7 +1,7 @@
 """Tells from a type's declaration and schema that no revert writes a value.
 
 The planner refuses such a value, and a finding with it offers no revert. Permissions, the stack and the
-writers' own checks are not considered.
+checks of writes are not considered.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ class MissingWrite(NamedTuple):
 
 
 def find_missing_write(
-    record: ResourceState, name: str, desired: Properties, live: Properties, *, is_exact: bool = True
+    record: ResourceState, name: str, desired: Properties, live: Properties
 ) -> MissingWrite | None:
     """Return why a property cannot get its desired value, or None if the type has a write for that.
 
@@ -44,7 +44,6 @@ def find_missing_write(
         name: A top-level property that differs.
         desired: All properties after the revert.
         live: All properties before it.
-        is_exact: False if `desired` only shows where the property changes, and not to what.
     """
     declaration = get_declaration(record.resource_type)
     if declaration and name in declaration.defined_children:
@@ -52,7 +51,7 @@ def find_missing_write(
     for pattern in _list_create_only(record, name):
         if differs_at(desired, live, pattern):
             return MissingWrite(f"{format_path(pattern)} can only be set when the resource is created")
-    if reason := _find_declared_refusal(record, name, desired, live, is_exact=is_exact):
+    if reason := _find_declared_refusal(record, name, desired, live):
         return MissingWrite(reason, is_refused=True)
 
     spec = select_writer(record, name)
@@ -84,9 +83,7 @@ def _list_create_only(record: ResourceState, name: str) -> list[SchemaPath]:
     return sorted(pattern for pattern in schema.create_only if pattern[0] == name)
 
 
-def _find_declared_refusal(
-    record: ResourceState, name: str, desired: Properties, live: Properties, *, is_exact: bool
-) -> str:
+def _find_declared_refusal(record: ResourceState, name: str, desired: Properties, live: Properties) -> str:
     """Return the first `Prop.refuse` of a property or its fields that applies, with its path, or ""."""
     for path, prop in get_declared_properties(record.resource_type).items():
         if not prop.refuse or path.partition(".")[0] != name:
@@ -99,7 +96,7 @@ def _find_declared_refusal(
             continue
         if not isinstance(prop.refuse, RevertWarning):
             return f"{path}: {prop.refuse}"
-        if is_exact and prop.refuse.when(target, current):
+        if prop.refuse.when(target, current):
             return f"{path}: {prop.refuse.text}"
     return ""
 

@@ -15,7 +15,6 @@ from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_property, has_elements
-from driftwarden.compare.severity.values import parse_number
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
@@ -25,7 +24,6 @@ from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.plan.corrections import ValueRemoval, ValueReplacement, apply_corrections
-from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.safeguards.snapshot_values import is_initial
 from driftwarden.remediation.write.dependents import Dependent, add_dependents
@@ -35,6 +33,7 @@ from driftwarden.remediation.write.update import is_unset
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.undeclared_targets import find_held_data
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.by_path.mask import get_nested_value
 
@@ -182,14 +181,7 @@ class CorrectionPlanner:
         return ""
 
     def _find_held_data(self, change: Difference, desired: DesiredProperties) -> str:
-        """Refuse to delete a store of data, such as an index.
-
-        A number, such as a retention period, is not refused here. It must be selected by its path instead.
-        """
-        lost = list_data_losses(self.record, desired, self.live)
-        if lost and parse_number(change.live) is None:
-            return f"it holds data: {lost[0]}"
-        return ""
+        return find_held_data(self.record, str(change.path[0]), change.live, desired.values, self.live)
 
     def _get_live_parent(self, path: PropertyPath) -> Mapping[str, Any]:
         """Return the live object that contains `path`, or {} if the parent is a list."""

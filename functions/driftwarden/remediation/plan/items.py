@@ -41,7 +41,6 @@ from driftwarden.remediation.model.plan import PlanRisk, sort_by_severity
 from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.plan.consequences import Consequences, Reason, assess_write
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL, is_from_snapshot
-from driftwarden.remediation.safeguards.target_values import has_replacement
 from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.remediation.write.item_write import ItemWrite
 from driftwarden.reports.description import describe_reason
@@ -50,6 +49,7 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.resource.undeclared_targets import has_replacement
 from driftwarden.secrets import MASK
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.output.physical_ids import mask_physical_id

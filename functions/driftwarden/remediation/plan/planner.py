@@ -39,6 +39,7 @@ from driftwarden.remediation.plan.risks import sort_risks
 from driftwarden.remediation.plan.step import ResourcePlan, StepPlanner, build_refusal
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.safeguards.snapshot_values import describe_earlier_value, find_snapshot_refusal
+from driftwarden.remediation.safeguards.taken_values import find_taken_refusal
 from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.remediation.write.dry_run import AccessCheck, Blocker, DryRunner
 from driftwarden.remediation.write.scope import is_removal, is_requested
@@ -249,6 +250,7 @@ def _find_blocker(difference: Difference, checks: ResourceChecks) -> Blocker | N
         or checks.deletions.find_refusal(result.record, difference)
         or checks.find_missing_attachment()
         or checks.find_undeployed_grant(difference)
+        or find_taken_refusal(scanner, result.record, difference)
     )
     if reason:
         return Blocker(RefusalKind.REFUSED, reason)

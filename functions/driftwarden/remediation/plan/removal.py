@@ -42,12 +42,13 @@ from driftwarden.remediation.plan.correction_planner import CorrectionPlanner, R
 from driftwarden.remediation.plan.corrections import ValueRemoval, ValueReplacement, apply_corrections
 from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal
-from driftwarden.remediation.safeguards.target_values import choose_target, has_replacement
+from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import AccessCheck, Blocker, DryRunner
 from driftwarden.remediation.write.scope import is_removal
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.resource.undeclared_targets import has_replacement
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.output.physical_ids import mask_physical_id
 

@@ -3,43 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
-from typing import Any, Final
 
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.keyed_lists import pair_by_name
-from driftwarden.core.model import ABSENT, Properties, ResourceState, SeverityLevel
+from driftwarden.core.model import Properties, ResourceState, SeverityLevel
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.item_write import ItemWrite
+from driftwarden.resources.property_changes import (
+    ANY_ELEMENT,
+    PropertyChange,
+    describe_data_losses,
+    iter_changes,
+)
 from driftwarden.resources.registry import get_declared_properties
 from driftwarden.resources.schema import SchemaPath, get_schema
-from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.warnings import (
-    DeclaredWarning,
-    RevertWarning,
-    UpdateWarning,
-    list_cases,
-    select_case,
-)
+from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.resources.writability import differs_at
-
-_ANY_ELEMENT: Final = ".*."
-
-
-@dataclass(frozen=True, slots=True, repr=False)
-class _PropertyChange:
-    """The declared property at a dotted `path` goes from `current` to `target`."""
-
-    path: str
-    prop: Prop
-    target: Any
-    current: Any
-
-    def select(self, declared: DeclaredWarning) -> RevertWarning | None:
-        """Return a declared warning or effect if it applies to this change."""
-        return select_case(declared, self.target, self.current)
 
 
 def list_warnings(record: ResourceState, desired: DesiredProperties, live: Properties) -> list[UpdateWarning]:
@@ -53,7 +31,7 @@ def list_warnings(record: ResourceState, desired: DesiredProperties, live: Prope
     warnings = []
     for change in _iter_changes(record, desired, live):
         if warning := change.select(change.prop.warn):
-            path = tuple(change.path.partition(_ANY_ELEMENT)[0].split("."))
+            path = tuple(change.path.partition(ANY_ELEMENT)[0].split("."))
             level = SeverityLevel.HIGH if warning.safeguard else None
             warnings.append(UpdateWarning(warning.text, path, level, warning.restates))
     return warnings
@@ -87,36 +65,13 @@ def list_effects(record: ResourceState, desired: DesiredProperties, live: Proper
 
 def list_data_losses(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
     """Return a description of each data loss that this update would cause."""
-    losses = []
-    for change in _iter_changes(record, desired, live):
-        for warning in list_cases(change.prop.warn):
-            if warning.loses_data and warning.when(change.target, change.current):
-                losses.append(warning.text)
-    return tuple(losses)
+    return describe_data_losses(_iter_changes(record, desired, live))
 
 
 def _iter_changes(
     record: ResourceState, desired: DesiredProperties, live: Properties
-) -> Iterator[_PropertyChange]:
-    for path, prop in get_declared_properties(record.resource_type).items():
-        if path.partition(".")[0] not in desired.drifted or not (prop.warn or prop.effect or prop.refuse):
-            continue
-        for written, current in _iter_values(desired.values, live, path):
-            target = prop.reset_value if written is ABSENT else written
-            if target != current:
-                yield _PropertyChange(path, prop, target, current)
-
-
-def _iter_values(desired: Any, live: Any, path: str) -> Iterator[tuple[Any, Any]]:
-    """Yield the desired and the live value at a dotted path. `*` stands for each live element, by name."""
-    list_path, _, field = path.partition(_ANY_ELEMENT)
-    target = get_path(desired, list_path)
-    current = get_path(live, list_path)
-    if not field:
-        yield target, current
-        return
-    for before, after in pair_by_name(list_or_empty(current), list_or_empty(target)):
-        yield from _iter_values(after, before, field)
+) -> Iterator[PropertyChange]:
+    return iter_changes(record, desired.drifted, desired.values, live)
 
 
 def _get_conditional_create_only(record: ResourceState) -> tuple[SchemaPath, ...]:

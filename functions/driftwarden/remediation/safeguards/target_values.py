@@ -14,17 +14,15 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from driftwarden.compare.rules.elements import get_element, get_property, has_elements, replace_element
+from driftwarden.compare.rules.elements import get_element, get_property, has_elements
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import ExpectedFrom, Kind
-from driftwarden.core.model import ABSENT
-from driftwarden.core.property_paths import get_value, overlaps
+from driftwarden.core.findings import Kind
+from driftwarden.core.property_paths import get_value
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal
-from driftwarden.remediation.write.update import is_unset
 from driftwarden.scan.resource.hashing import is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.resource.trusted_values import find_initial_value
+from driftwarden.scan.resource.undeclared_targets import choose_undeclared_target
 
 
 def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:
@@ -37,43 +35,7 @@ def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Di
         return item
     if not item.revertible:
         return _make_revertible(result, scanner, item)
-
-    resource_type = result.record.resource_type
-    earlier = result.live
-    if get_element(resource_type, earlier, item.path) != item.live:
-        return item  # Other resources declare the rest of the value.
-
-    # Undo the changes since the snapshot, to get the earlier value.
-    for change in result.snapshot_changes:
-        if overlaps(change.path, [item.path]):
-            earlier = replace_element(resource_type, earlier, change.path, change.expected)
-    value = get_element(resource_type, earlier, item.path)
-    if value == item.live:
-        return _choose_initial_value(result, item)  # The snapshot has no earlier value.
-
-    unset = get_property(resource_type, item.path).spec.unconfigured_values
-    is_removed = is_unset(value) or value in (item.expected, *unset)
-    if is_removed:
-        return item
-    return replace(item, expected=value, expected_from=ExpectedFrom.SNAPSHOT)
-
-
-def has_replacement(target: Difference) -> bool:
-    """Return whether an undeclared value is overwritten with the result of `choose_target`, not removed."""
-    is_undeclared = target.kind is Kind.UNDECLARED and target.expected_from in (
-        ExpectedFrom.SNAPSHOT,
-        ExpectedFrom.NONE,
-    )
-    return is_undeclared and not is_unset(target.expected)
-
-
-def _choose_initial_value(result: ResourceScanResult, item: Difference) -> Difference:
-    if item.expected is not ABSENT:
-        return item
-    initial = find_initial_value(result.record, result.live or {}, item.path)
-    if initial in (ABSENT, item.live):
-        return item
-    return replace(item, expected=initial, expected_from=ExpectedFrom.NONE)
+    return choose_undeclared_target(result, item)
 
 
 def _make_revertible(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:

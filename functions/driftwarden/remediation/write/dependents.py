@@ -144,7 +144,7 @@ def _add_dependent(
     if value is ABSENT or dependency.is_automatic:
         update.omitted |= {".".join(map(str, path))}
     # No change is needed if the field has the required value, or has none that could conflict.
-    if planned == value or is_unset(planned):
+    if planned == value or (is_unset(planned) and not dependency.is_copy):
         return
     update.dependents.append(
         Dependent(path=path, causes=causes, live=before, value=value, reason=dependency.reason)

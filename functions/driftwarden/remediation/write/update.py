@@ -28,19 +28,16 @@ from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, Write
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import refresh_main_response
+from driftwarden.scan.resource.update_values import UpdateValues
 from driftwarden.secrets.by_path.placeholders import find_new_placeholder, find_request_placeholder
 
 
-class UpdateContext:
+class UpdateContext(UpdateValues):
     """The values and API access for updating one resource.
 
     With a `DryRunSender`, reads are sent, writes are only validated, and nothing waits.
 
     Attributes:
-        desired: All desired properties. Contains plaintext secrets: use it only in requests.
-        live: All live properties.
-        drifted: Names of the top-level properties to write.
-        omitted: Dotted paths of the fields that AWS removes or sets because others change. They are not sent.
         safe_after_failure: Names of the lists that are still written after another write has failed.
         withheld: Reason, by name, for each property skipped because it contains a mask or reference.
         requests: The writes so far. Copies share the list.
@@ -59,21 +56,13 @@ class UpdateContext:
         omitted: frozenset[str] = frozenset(),
         safe_after_failure: frozenset[str] = frozenset(),
     ) -> None:
-        self.read_context = read_context
-        self.record: ResourceState = read_context.record
-        self.id = read_context.id
-        self.id_parts = read_context.id_parts
-        self.region = read_context.region
-        self.live = live
-
         self.withheld = _find_withheld(desired, live, drifted, read_context)
         # A withheld property keeps its live value, or stays absent.
-        self.desired = {**desired, **{name: live[name] for name in self.withheld if name in live}}
+        sendable = {**desired, **{name: live[name] for name in self.withheld if name in live}}
         for name in self.withheld.keys() - live.keys():
-            del self.desired[name]
-        self.drifted = drifted - self.withheld.keys()
+            del sendable[name]
+        super().__init__(read_context, sendable, live, drifted - self.withheld.keys(), omitted)
 
-        self.omitted = omitted
         self.safe_after_failure = safe_after_failure
         self.spec = read_context.spec
         self.requests = sender.requests
@@ -110,11 +99,6 @@ class UpdateContext:
         other.drifted = names
         return other
 
-    @property
-    def account(self) -> str:
-        """The caller's AWS account id."""
-        return self.read_context.account
-
     def get(self, path: str, default: Any = ABSENT) -> Any:
         """Return the value at a dotted path in the responses of the preceding read, or `default`."""
         if path.startswith("main.") and self._needs_main_call:
@@ -124,25 +108,6 @@ class UpdateContext:
             except (EmptyResponseError, NotAddressableError) as error:
                 raise UpdateFailed(f"cannot check that the update is safe: {error}") from error
         return self.read_context.get(path, default)
-
-    def get_desired(self, path: str) -> Any:
-        """Return the desired value at a dotted path, or ABSENT."""
-        return get_path(self.desired, path)
-
-    def get_values(self, name: str, empty: Any = None) -> tuple[Any, Any]:
-        """Return the desired and live value of a top-level property, with `empty` for a falsy one."""
-        return self.desired.get(name) or empty, self.live.get(name) or empty
-
-    def is_unset(self, path: str) -> bool:
-        """Return whether the baseline leaves a dotted path unconfigured."""
-        return is_unset(self.get_desired(path))
-
-    def differs(self, path: str) -> bool:
-        """Return whether the property or nested field at a dotted path drifted and must be written."""
-        if path in self.omitted:
-            return False
-        top = path.partition(".")[0]
-        return top in self.drifted and (top == path or self.get_desired(path) != get_path(self.live, path))
 
     def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
         """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""

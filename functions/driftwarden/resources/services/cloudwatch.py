@@ -19,7 +19,7 @@ from driftwarden.resources.spec.evidence import (
 )
 from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
@@ -42,7 +42,7 @@ def _get_default_datapoints(alarm: Properties) -> Any:
     return alarm.get("EvaluationPeriods", ABSENT)
 
 
-def _check_not_target_tracking(update: ResourceUpdate) -> None:
+def _check_not_target_tracking(update: CheckedUpdate) -> None:
     if update.id.startswith("TargetTracking-"):
         raise UpdateFailed("the alarm belongs to a target tracking policy, which would overwrite it")
 

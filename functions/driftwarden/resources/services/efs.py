@@ -22,7 +22,7 @@ from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
@@ -37,7 +37,7 @@ def _is_available(update: ResourceUpdate) -> bool:
     return bool(update.get("main.LifeCycleState", "available") == "available")
 
 
-def _leaves_elastic_mode(update: ResourceUpdate) -> bool:
+def _leaves_elastic_mode(update: CheckedUpdate) -> bool:
     return update.differs("ThroughputMode") and update.live.get("ThroughputMode") == "elastic"
 
 

@@ -13,7 +13,7 @@ from driftwarden.resources.spec.converters import tag_list, tag_map, wrap_in
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
@@ -127,7 +127,7 @@ def _is_active(update: ResourceUpdate) -> bool:
     return bool(update.get("main.StreamStatus") == "ACTIVE")
 
 
-def _increases_retention(update: ResourceUpdate) -> bool:
+def _increases_retention(update: CheckedUpdate) -> bool:
     return not decreases(
         update.desired.get("RetentionPeriodHours", 24), update.live.get("RetentionPeriodHours")
     )

@@ -24,7 +24,7 @@ from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
@@ -62,7 +62,7 @@ def _get_initial_policy(live: Mapping[str, Any]) -> Any:
     return ABSENT
 
 
-def _should_be_enabled(update: ResourceUpdate) -> bool:
+def _should_be_enabled(update: CheckedUpdate) -> bool:
     """Return the desired `Enabled` value, which defaults to true."""
     return update.is_unset("Enabled") or update.get_desired("Enabled") is True
 

@@ -21,7 +21,7 @@ from driftwarden.resources.spec.converters import json_document, non_empty, tag_
 from driftwarden.resources.spec.dependencies import Dependency
 from driftwarden.resources.spec.evidence import ERROR_MESSAGE, LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
@@ -65,7 +65,7 @@ def _serialize_index_policy(documents: list[Any]) -> str:
     return str(json_document.write(documents[0]))
 
 
-def _has_retention(update: ResourceUpdate) -> bool:
+def _has_retention(update: CheckedUpdate) -> bool:
     """Check for a desired retention period. Unlimited retention requires deleting the policy."""
     return bool(update.desired.get("RetentionInDays"))
 

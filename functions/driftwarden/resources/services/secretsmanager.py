@@ -17,7 +17,7 @@ from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -26,7 +26,7 @@ from driftwarden.resources.spec.watched import WatchedField, watch_additions
 from driftwarden.resources.spec.writes import ListWrite, Recreation, TagWrite, Write
 
 
-def _check_replica_keys_unchanged(update: ResourceUpdate) -> None:
+def _check_replica_keys_unchanged(update: CheckedUpdate) -> None:
     desired, live = map(_get_keys_by_region, update.get_values("ReplicaRegions"))
     if any(live[region] != desired[region] for region in live.keys() & desired.keys()):
         raise UpdateFailed("changing a replica's KMS key requires deleting and recreating the replica")

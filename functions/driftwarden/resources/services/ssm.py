@@ -17,7 +17,7 @@ from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import json_document, tag_map
 from driftwarden.resources.spec.evidence import BUG_REPORT
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
@@ -37,7 +37,7 @@ def _parse_policies(policies: list[dict[str, Any]]) -> list[Any]:
     return [json_document(policy["PolicyText"]) for policy in policies if policy.get("PolicyText")]
 
 
-def _check_value_known(update: ResourceUpdate) -> None:
+def _check_value_known(update: CheckedUpdate) -> None:
     """Fail unless the plaintext value is known, since PutParameter always overwrites it.
 
     A SecureString is read encrypted, and writing that back would destroy the secret.

@@ -34,6 +34,7 @@ TARGET_GROUP = ResourceType(
 
 RULE = ResourceType(
     name="AWS::VpcLattice::Rule",
+    properties={"Priority": Prop(unique_within="ListenerIdentifier", evidence="UpdateRule reference")},
     update_handler=UpdateHandler(rejected_if_empty=("Match.HttpMatch.HeaderMatches",), evidence=LIVE_REVERT),
 )
 

@@ -30,6 +30,7 @@ class Dependency:
             leaving them out of the request. UNKNOWN means that AWS chooses the value.
         is_automatic: Whether AWS sets `value` itself, so that it is not sent.
         is_replaced: Whether `on` takes over what the fields do, so that their change weakens nothing.
+        is_copy: Whether AWS keeps the value of `on` in the field too, even if the field has none now.
         evidence: Source of the rule (see `evidence.py`).
     """
 
@@ -41,6 +42,7 @@ class Dependency:
     value: Any = ABSENT
     is_automatic: bool = False
     is_replaced: bool = False
+    is_copy: bool = False
     evidence: str
 
     def is_triggered_by(self, desired: Properties, live: Properties) -> bool:
@@ -115,3 +117,30 @@ def mutually_exclusive(*fields: str, evidence: str) -> tuple[Dependency, ...]:
         excluded_by(field, paths=tuple(other for other in fields if other != field), evidence=evidence)
         for field in fields
     )
+
+
+def kept_equal(
+    first: str, second: str, *, evidence: str, is_removed_together: bool = True
+) -> tuple[Dependency, ...]:
+    """Declare two fields in which AWS keeps one value, so that a revert of either also writes the other."""
+
+    def declare(source: str, copy: str) -> Dependency:
+        def get_value(properties: Properties, path: str = source) -> Any:
+            return get_path(properties, path) or ABSENT
+
+        def differs(properties: Properties) -> bool:
+            applies = is_removed_together or (is_set(properties, source) and is_set(properties, copy))
+            return applies and get_value(properties) != get_value(properties, copy)
+
+        reason = f"AWS keeps it equal to {source}"
+        return Dependency(
+            (copy,),
+            on=(source,),
+            when=differs,
+            reason=reason,
+            value=get_value,
+            is_copy=True,
+            evidence=evidence,
+        )
+
+    return declare(first, second), declare(second, first)

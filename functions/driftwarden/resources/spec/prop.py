@@ -126,6 +126,8 @@ class Prop:
         effect: Any other consequence of a revert. The plan shows it as a plain sentence under the write.
         refuse: Why this property is not reverted; the resource's other properties still are. Create-only
             properties are refused automatically.
+        unique_within: For a top-level property, the property that names a parent in which no two resources
+            can have the same value. The value is not reverted while another resource has it.
 
     Documentation:
         evidence: Source of the facts that no schema states (see `evidence.py`). Not needed for an `empty`
@@ -180,6 +182,7 @@ class Prop:
     warn: DeclaredWarning = ""
     effect: DeclaredWarning = ""
     refuse: str | RevertWarning = ""
+    unique_within: str = ""
 
     # Documentation
     evidence: str = ""

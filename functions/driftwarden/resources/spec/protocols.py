@@ -65,15 +65,8 @@ class ResourceRead(_ResourceContext, Protocol):
         """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
 
 
-class ResourceUpdate(_ResourceContext, Protocol):
-    """Context for reverting one resource. `desired` has plaintext secrets: use it only in requests.
-
-    Planning runs the same functions as a dry run, in which `call` sends nothing and `poll` returns False.
-    `get` and `fill` use the responses of the preceding read.
-    """
-
-    @property
-    def read_context(self) -> ResourceRead: ...
+class CheckedUpdate(_ResourceContext, Protocol):
+    """What the condition and the check of a write can use. A scan runs them too, up to their first `call_read`."""
 
     @property
     def desired(self) -> Properties: ...
@@ -84,10 +77,6 @@ class ResourceUpdate(_ResourceContext, Protocol):
     @property
     def drifted(self) -> frozenset[str]:
         """The names of the drifted top-level properties."""
-
-    @property
-    def warnings(self) -> list[UpdateWarning]:
-        """What the requests do besides reverting. The plan shows what a writer appends."""
 
     def get_desired(self, path: str) -> Any:
         """Return the desired value at a dotted path, or ABSENT."""
@@ -100,6 +89,26 @@ class ResourceUpdate(_ResourceContext, Protocol):
 
     def differs(self, path: str) -> bool:
         """Return whether the property or nested field at a dotted path drifted."""
+
+    def call_read(
+        self, operation: str, params: Mapping[str, Any], *, not_configured_codes: tuple[str, ...] = ()
+    ) -> Any:
+        """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
+
+
+class ResourceUpdate(CheckedUpdate, Protocol):
+    """Context for reverting one resource. `desired` has plaintext secrets: use it only in requests.
+
+    Planning runs the same functions as a dry run, in which `call` sends nothing and `poll` returns False.
+    `get` and `fill` use the responses of the preceding read.
+    """
+
+    @property
+    def read_context(self) -> ResourceRead: ...
+
+    @property
+    def warnings(self) -> list[UpdateWarning]:
+        """What the requests do besides reverting. The plan shows what a writer appends."""
 
     def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
         """Compare the desired and live entries of a list.
@@ -117,11 +126,6 @@ class ResourceUpdate(_ResourceContext, Protocol):
 
     def build_patch(self, stored: Properties) -> Sequence[Mapping[str, Any]]:
         """Return the Cloud Control patch for the model `stored`, or raise UpdateNotSupported."""
-
-    def call_read(
-        self, operation: str, params: Mapping[str, Any], *, not_configured_codes: tuple[str, ...] = ()
-    ) -> Any:
-        """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
 
     def call(
         self,

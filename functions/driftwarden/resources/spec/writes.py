@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.converters import tag_list
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
 
 if TYPE_CHECKING:
@@ -57,7 +57,7 @@ class Write:
         request_path: Dotted request field that wraps the properties or patch operations.
         when: Condition for sending the request.
         check: Raises UpdateFailed if the request must not be sent. Like every check, it also runs before a
-            Cloud Control update of the write's properties.
+            Cloud Control update of the write's properties, and before a finding offers a revert.
         sent_by_handler: Whether the Cloud Control handler may send this request in any update, so that
             `check` applies to every property.
         finalize_request: Adds or removes dependent fields. An empty result is not sent.
@@ -72,8 +72,8 @@ class Write:
     _: KW_ONLY
     body: RequestBody = RequestBody.DRIFTED_PROPERTIES
     request_path: str = ""
-    when: Callable[[ResourceUpdate], bool] | None = None
-    check: Callable[[ResourceUpdate], None] | None = None
+    when: Callable[[CheckedUpdate], bool] | None = None
+    check: Callable[[CheckedUpdate], None] | None = None
     sent_by_handler: bool = False
     finalize_request: Callable[[ResourceUpdate, dict[str, Any]], Mapping[str, Any]] | None = None
     wait_until: Callable[[ResourceUpdate], bool] | None = None
@@ -144,7 +144,7 @@ class ListWrite:
     add_path: str = ""
     remove_path: str = ""
     batched: bool | int = False
-    check: Callable[[ResourceUpdate], None] | None = None
+    check: Callable[[CheckedUpdate], None] | None = None
     already_removed_codes: tuple[str, ...] = ()
     limit_exceeded_code: str = ""
     wait_until: Callable[[ResourceUpdate], bool] | None = None
@@ -171,7 +171,7 @@ class CustomWrite:
     _: KW_ONLY
     reads: tuple[Call, ...] = ()
     remove: Callable[[ResourceUpdate], None] | None = None
-    check: Callable[[ResourceUpdate], None] | None = None
+    check: Callable[[CheckedUpdate], None] | None = None
     can_unset: bool = True
     writes_all_properties: bool = False
 

@@ -210,7 +210,7 @@ def add_findings(result: ResourceScanResult, scanner: ResourceScanner) -> Resour
     resource = result.resource
     differences = result.differences
     stack = StackId.from_ref(scanner.state.ref, scanner.context.account_id or "")
-    findings = tuple(assign_ids(stack, [_build_finding(result, item) for item in differences]))
+    findings = tuple(assign_ids(stack, [_build_finding(result, item, scanner) for item in differences]))
     if any(finding.path and counts_as_drift(finding, scanner.policy) for finding in findings):
         resource = replace(resource, outcome=Outcome.DRIFTED)
 
@@ -221,10 +221,10 @@ def add_findings(result: ResourceScanResult, scanner: ResourceScanner) -> Resour
     return replace(result, resource=scanner.resolver.redactor.redact_resource(resource), findings=findings)
 
 
-def _build_finding(result: ResourceScanResult, difference: Difference) -> Finding:
+def _build_finding(result: ResourceScanResult, difference: Difference, scanner: ResourceScanner) -> Finding:
     """Only the finding loses its offer. The difference decides what `accept` stores and what a plan says."""
     finding = result.redact(difference)
-    if finding.revertible and not has_write(result, difference):
+    if finding.revertible and not has_write(result, difference, scanner):
         return replace(finding, revertible=False)
     return finding
 

@@ -61,6 +61,7 @@ from driftwarden.scan.resource.result import (
 )
 from driftwarden.scan.resource.rotation import rate_rotated_copies
 from driftwarden.scan.resource.schedules import find_added_schedules
+from driftwarden.scan.resource.unique_values import UniqueValues
 from driftwarden.scan.resource.unread_secrets import record_read
 from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
@@ -120,6 +121,7 @@ class ResourceScanner:
     account_listings: AccountListings = field(default_factory=AccountListings)
     asset_hashes: AssetHashes = field(default_factory=AssetHashes)
     definitions: dict[str, str] = field(default_factory=dict, repr=False)
+    unique_values: UniqueValues = field(default_factory=UniqueValues)
 
     def expand(self, record: ResourceState) -> tuple[ResourceState, tuple[Gap, ...]]:
         """Apply `expand_record`, and download each definition from S3 only once."""
@@ -139,8 +141,8 @@ class ResourceScanner:
         """Scan a resource like `scan_resource`, but keep only what a report needs, to save memory."""
         result = self.scan_resource(record, prefetched)
         if not result.differences:
-            result = replace(result, resolved_baseline=None, live=None)
-        return replace(result, read_context=None, children=None, watched=None)
+            result = replace(result, resolved_baseline=None, live=None, read_context=None, children=None)
+        return replace(result, watched=None)
 
     def scan_resource(
         self, record: ResourceState, prefetched: PrefetchedResponses | None = None
@@ -164,6 +166,7 @@ class ResourceScanner:
         except Exception as error:
             result = describe_internal_error(record, error)
         record_read(result, self.state, self.resolver.redactor)
+        self.unique_values.update(record, result.live or {})
         return result
 
     def _scan(self, record: ResourceState, prefetched: PrefetchedResponses | None) -> ResourceScanResult:

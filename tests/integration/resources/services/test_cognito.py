@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import permutations
 from typing import Any
 
 import pytest
@@ -16,11 +17,13 @@ from driftwarden.resources.services.cognito.user_pool import USER_POOL
 from driftwarden.scan.settings import ScanSettings
 from scripts.generate.service_models import get_operation_model
 from tests.support.reverts.gaps import stub_operations
+from tests.support.reverts.planning import expect_step, plan_subject
 from tests.support.reverts.requests import capture_failed_update, capture_writes
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
 from tests.support.scanners import make_record
 
 TRIGGER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:welcome"
+TEMPLATE_SUBJECT = "VerificationMessageTemplate.EmailSubject"
 POOL_FIELDS: dict[str, Any] = {
     "PoolName": "shoppers",
     "LambdaConfig": {"PostConfirmation": TRIGGER},
@@ -245,6 +248,26 @@ def test_both_copies_of_the_token_trigger_are_reverted(reverted: str) -> None:
     desired = {"LambdaConfig": live | {reverted: declared[reverted]}}
     ((_, request),) = capture_writes(RECORD, build_pool_responses(LambdaConfig=live), desired)
     assert request["LambdaConfig"] == declared
+
+
+def build_subjects(text: str) -> dict[str, Any]:
+    template = {"DefaultEmailOption": "CONFIRM_WITH_CODE"}
+    if text:
+        template["EmailSubject"] = text
+    return {"EmailVerificationSubject": text, "VerificationMessageTemplate": template}
+
+
+@pytest.mark.parametrize("edited", ["Welcome", ""])
+@pytest.mark.parametrize(
+    ("requested", "copy"), list(permutations(["EmailVerificationSubject", TEMPLATE_SUBJECT]))
+)
+def test_plan_for_one_copy_of_a_message_shows_the_other(requested: str, copy: str, edited: str) -> None:
+    planned = plan_subject(
+        USER_POOL.name, build_subjects(edited), observed=build_subjects("Verify"), ignored=[copy]
+    )
+    (change,) = expect_step(planned).changes
+    assert change.path == requested
+    assert [(item.path, item.to) for item in change.dependents] == [(copy, "Verify")]
 
 
 def test_mfa_is_enforced_last() -> None:

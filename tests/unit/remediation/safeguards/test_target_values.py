@@ -15,10 +15,11 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.items import PlannedRemoval
 from driftwarden.remediation.plan.removal import plan_removal
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
-from driftwarden.remediation.safeguards.target_values import choose_target, has_replacement
+from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.undeclared_targets import has_replacement
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker

@@ -126,6 +126,7 @@ UNSAFE: Final = (
     UnsafeUpdate("AutoScaling::AutoScalingGroup", "scaling sets", {"DesiredCapacity": 1}),
     UnsafeUpdate("CloudWatch::Alarm", "target tracking", {"Threshold": 1}, physical_id="TargetTracking-a"),
     UnsafeUpdate("Cognito::UserPool", "second factors", {"EnabledMfas": ["SMS_MFA"]}),
+    UnsafeUpdate("DynamoDB::GlobalTable", "by hand", {"Replicas": [{"Region": "eu-west-1"}]}),
     UnsafeUpdate("DynamoDB::Table", "Auto Scaling", UNITS),
     UnsafeUpdate(
         "DynamoDB::Table",

@@ -12,7 +12,7 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import number
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import CustomWrite, ListWrite, RequestBody, TagWrite, Write
@@ -129,7 +129,7 @@ def test_unset_value_precedence(prop: Prop, value: object) -> None:
 def test_a_check_stops_a_request_before_it_is_made(
     run_update: RunUpdate, requests: tuple[Requests, dict[str, Any]]
 ) -> None:
-    def refuse(update: ResourceUpdate) -> None:
+    def refuse(update: CheckedUpdate) -> None:
         raise UpdateFailed("not now")
 
     with pytest.raises(UpdateFailed, match="not now"):

@@ -31,7 +31,7 @@ from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.types import ResourceType
@@ -126,7 +126,7 @@ def _reset_routes(update: ResourceUpdate) -> None:
             )
 
 
-def _check_not_auto_deployed(update: ResourceUpdate) -> None:
+def _check_not_auto_deployed(update: CheckedUpdate) -> None:
     if "DeploymentId" in update.drifted and update.get_desired("AutoDeploy") is True:
         raise UpdateFailed("the stage deploys automatically, so its deployment cannot be chosen")
 

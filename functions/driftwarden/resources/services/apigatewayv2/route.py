@@ -102,7 +102,9 @@ ROUTE = ResourceType(
         "OperationName": Prop(write=_ROUTE, unset=""),
         "RequestModels": Prop(write=_MAPS, unset={}),
         "RequestParameters": Prop(write=(_MAPS, _DELETE_PARAMETERS)),
-        "RouteKey": Prop(write=_ROUTE),
+        "RouteKey": Prop(
+            write=_ROUTE, unique_within="ApiId", evidence="UpdateRoute reference: ConflictException"
+        ),
         "RouteResponseSelectionExpression": Prop(write=_ROUTE),
         "Target": Prop(empty="", write=_ROUTE),
     },

@@ -35,7 +35,7 @@ from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.iam_actions import INSTANCE_LAUNCH
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sorting import sort_by
@@ -180,13 +180,13 @@ _LAUNCH_WARNING: Final = (
 )
 
 
-def _check_not_scaled(update: ResourceUpdate) -> None:
+def _check_not_scaled(update: CheckedUpdate) -> None:
     """Fail if the revert changes the desired capacity of a group with scaling policies or schedules."""
     if update.differs("DesiredCapacity") and _is_scaled(update):
         raise UpdateFailed("scaling sets its DesiredCapacity, which a revert would undo")
 
 
-def _is_scaled(update: ResourceUpdate) -> bool:
+def _is_scaled(update: CheckedUpdate) -> bool:
     group = {"AutoScalingGroupName": update.id}
     policies = update.call_read("DescribePolicies", group).get("ScalingPolicies")
     return bool(

@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.controllers import ControlledValue
-from driftwarden.resources.spec.dependencies import Dependency, is_set, only_with
+from driftwarden.resources.spec.dependencies import Dependency, is_set, kept_equal, only_with
 from driftwarden.resources.spec.evidence import ERROR_MESSAGE
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
@@ -16,6 +16,11 @@ INITIAL_PASSWORD_POLICY: Final = {"MinimumLength": 8, "TemporaryPasswordValidity
 )
 """Applies only if the whole policy is omitted: a declared policy requires nothing that it does not name."""
 _VERIFIED_BEFORE_UPDATE: Final = "UserAttributeUpdateSettings.AttributesRequireVerificationBeforeUpdate"
+
+
+def _declare_message_copies(name: str, template_field: str) -> tuple[Dependency, ...]:
+    evidence = "Terraform's aws_cognito_user_pool; crossplane-contrib/provider-upjet-aws issue 716"
+    return kept_equal(name, f"VerificationMessageTemplate.{template_field}", evidence=evidence)
 
 
 def _keep_auto_verified(pool: Properties) -> list[str]:
@@ -29,6 +34,16 @@ def _exceeds_tier(pool: Properties) -> bool:
 
 
 POOL_DEPENDENCIES: Final = (
+    *_declare_message_copies("EmailVerificationMessage", "EmailMessage"),
+    *_declare_message_copies("EmailVerificationSubject", "EmailSubject"),
+    *_declare_message_copies("SmsVerificationMessage", "SmsMessage"),
+    # A template can declare either form alone, so removing the other must not remove the trigger.
+    *kept_equal(
+        "LambdaConfig.PreTokenGeneration",
+        "LambdaConfig.PreTokenGenerationConfig.LambdaArn",
+        is_removed_together=False,
+        evidence="LambdaConfigType reference",
+    ),
     only_with(
         "MfaConfiguration",
         "ON",

@@ -13,11 +13,11 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.cognito.children import (
     POOL_ID,
 )
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
 from driftwarden.resources.spec.writes import RequestBody, Write
 
 
-def check_factors(update: ResourceUpdate) -> None:
+def check_factors(update: CheckedUpdate) -> None:
     """Reject, before any write, combinations that Cognito would refuse halfway through the update."""
     mode = update.desired.get("MfaConfiguration") or "OFF"
     if mode == "OFF" and update.desired.get("EnabledMfas") and "EnabledMfas" in update.drifted:
@@ -27,7 +27,7 @@ def check_factors(update: ResourceUpdate) -> None:
         raise UpdateFailed("one-time passwords cannot be a first factor where a second one is required")
 
 
-def removes_only_factors(update: ResourceUpdate) -> bool:
+def removes_only_factors(update: CheckedUpdate) -> bool:
     """Match a revert that disables factors. That must come before their SMS or email settings are removed."""
     desired, live = map(set, update.get_values("EnabledMfas", ()))
     return desired < live

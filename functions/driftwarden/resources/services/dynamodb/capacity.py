@@ -21,7 +21,7 @@ from driftwarden.resources.services.dynamodb.changes import (
 from driftwarden.resources.services.dynamodb.settings import key_and_projection
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.dependencies import Dependency, follows, only_with
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
 
 _PROVISIONED: Final = "PROVISIONED"
 _CAPACITY_UNITS: Final = "ProvisionedThroughput"
@@ -85,8 +85,6 @@ def update_indexes(update: ResourceUpdate) -> None:
     missing = [name for name in desired if name not in live]
     extra = _list_extra_indexes(update)
     changed = [name for name in desired if name in live and desired[name] != live[name]]
-    if not (missing or extra or changed):
-        raise UpdateNotSupported("attribute definitions can only change with the indexes that use them")
     if changes_index_keys(list(desired.values()), list(live.values())):
         raise UpdateNotSupported("the keys and projection of an index can only be set at creation")
     if _get_desired_mode(update) == _PROVISIONED and _get_live_mode(update) != _PROVISIONED:
@@ -169,27 +167,29 @@ def _select_index_throughput(update: ResourceUpdate, desired: Index, live: Index
     return settings
 
 
-def check_table_not_scaled(update: ResourceUpdate) -> None:
+def check_table_not_scaled(update: CheckedUpdate) -> None:
     """Fail if the revert changes table capacity that Application Auto Scaling manages."""
     if _CAPACITY_UNITS in update.drifted and _stays_provisioned(update):
         _refuse_scaled(update, f"table/{update.id}")
 
 
-def check_indexes_not_scaled(update: ResourceUpdate) -> None:
-    """Fail if the revert changes index capacity that Application Auto Scaling manages."""
+def check_indexes(update: CheckedUpdate) -> None:
+    """Fail if the revert changes no index, or index capacity that Application Auto Scaling manages."""
     desired = _get_indexes_by_name(update.desired)
     live = _get_indexes_by_name(update.live)
+    if desired == live:
+        raise UpdateNotSupported("attribute definitions can only change with the indexes that use them")
     for name in sorted(desired.keys() & live.keys()):
         units = desired[name].get(_CAPACITY_UNITS)
         if units and units != live[name].get(_CAPACITY_UNITS) and _stays_provisioned(update):
             _refuse_scaled(update, f"table/{update.id}/index/{name}")
 
 
-def _stays_provisioned(update: ResourceUpdate) -> bool:
+def _stays_provisioned(update: CheckedUpdate) -> bool:
     return _get_desired_mode(update) == _get_live_mode(update) == _PROVISIONED
 
 
-def _refuse_scaled(update: ResourceUpdate, resource: str) -> None:
+def _refuse_scaled(update: CheckedUpdate, resource: str) -> None:
     response = update.call_read(
         "DescribeScalableTargets", {"ServiceNamespace": "dynamodb", "ResourceIds": [resource]}
     )
@@ -199,7 +199,7 @@ def _refuse_scaled(update: ResourceUpdate, resource: str) -> None:
         )
 
 
-def _get_desired_mode(update: ResourceUpdate) -> str:
+def _get_desired_mode(update: CheckedUpdate) -> str:
     """Return the billing mode after the revert. Restoring capacity units implies PROVISIONED."""
     if "BillingMode" in update.drifted:
         return str(update.desired.get("BillingMode", _PROVISIONED))
@@ -208,7 +208,7 @@ def _get_desired_mode(update: ResourceUpdate) -> str:
     return _get_live_mode(update)
 
 
-def _get_live_mode(update: ResourceUpdate) -> str:
+def _get_live_mode(update: CheckedUpdate) -> str:
     """Return the mode before the revert. The main response changes with each wait."""
     return str(update.live.get("BillingMode", _PROVISIONED))
 

@@ -54,6 +54,7 @@ _REPLICAS = CustomWrite(
         *changes.KINESIS_OPERATIONS,
         "UpdateContributorInsights",
     ),
+    check=replicas.check_replicas,
     can_unset=False,
 )
 

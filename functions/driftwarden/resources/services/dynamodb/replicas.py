@@ -9,7 +9,7 @@ from driftwarden.core.errors import UpdateNotSupported
 from driftwarden.core.keyed_lists import index_by
 from driftwarden.resources.services.dynamodb import changes
 from driftwarden.resources.spec.converters import tag_list, tag_map
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
 
 _REGION_IN_ARN: Final = 3
 
@@ -33,18 +33,23 @@ _REPLICA_SETTINGS: Final = frozenset(
 )
 
 
-def update_replicas(update: ResourceUpdate) -> None:
-    """Check that every replica can be reverted, then update each in its own region."""
+def check_replicas(update: CheckedUpdate) -> None:
+    """Fail unless every replica can be reverted."""
     desired, live = (index_by("Region", side) for side in update.get_values("Replicas"))
     if desired.keys() != live.keys():
         raise UpdateNotSupported("replicas must be created or deleted by hand")
 
-    differing = {region: _find_changed_keys(desired[region], live[region]) for region in desired}
-    immutable = sorted(set().union(*differing.values()) - _REPLICA_SETTINGS)
-    if immutable:
+    differing = {name for region in desired for name in _find_changed_keys(desired[region], live[region])}
+    immutable = sorted(differing - _REPLICA_SETTINGS)
+    if immutable and update.record.provisioned_by != "cc-api":  # The handler can update them.
         raise UpdateNotSupported(f"{', '.join(immutable)} of a replica cannot be updated in place")
 
-    for region, names in differing.items():
+
+def update_replicas(update: ResourceUpdate) -> None:
+    """Update each replica in its own region."""
+    desired, live = (index_by("Region", side) for side in update.get_values("Replicas"))
+    for region in desired:
+        names = _find_changed_keys(desired[region], live[region])
         _update_replica(update, region, names, desired[region], live[region])
 
 

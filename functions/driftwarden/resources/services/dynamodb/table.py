@@ -128,7 +128,7 @@ _CONTRIBUTOR_INSIGHTS = CustomWrite(_update_contributor_insights, ("UpdateContri
 _INDEX = CustomWrite(
     capacity.update_indexes,
     ("UpdateTable", "UpdateContributorInsights"),
-    check=capacity.check_indexes_not_scaled,
+    check=capacity.check_indexes,
 )
 _PROVISION = CustomWrite(
     capacity.update_throughput, ("UpdateTable",), check=capacity.check_table_not_scaled, can_unset=False
@@ -398,6 +398,7 @@ TABLE = ParentType(
         "WarmThroughput.ReadUnitsPerSecond": _WARM_UNITS,
         "WarmThroughput.WriteUnitsPerSecond": _WARM_UNITS,
     },
+    reverted_together=(("AttributeDefinitions", "GlobalSecondaryIndexes"),),
     dependencies=capacity.TABLE_DEPENDENCIES,
     # In execution order. `_INDEX` and `_PROVISION` rely on the billing mode being reverted before them.
     writes=(

@@ -16,7 +16,7 @@ from driftwarden.resources.spec.dependencies import follows
 from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchByField, SiblingLookup, list_or_empty
@@ -39,7 +39,7 @@ _METADATA: Final = (
 )
 
 
-def _wants_monitoring(update: ResourceUpdate) -> bool:
+def _wants_monitoring(update: CheckedUpdate) -> bool:
     return bool(update.desired.get("Monitoring"))
 
 

@@ -17,7 +17,7 @@ from driftwarden.resources.spec.dependencies import follows, mutually_exclusive
 from driftwarden.resources.spec.identity import DeployedResource
 from driftwarden.resources.spec.networks import normalize_cidr
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup
@@ -145,7 +145,7 @@ _TARGETS: Final = (
 _ALL_TARGETS: Final = (*_TARGETS, "GatewayId", "VpcEndpointId")
 
 
-def _check_not_propagated(update: ResourceUpdate) -> None:
+def _check_not_propagated(update: CheckedUpdate) -> None:
     if update.get("main.Origin", "") == "EnableVgwRoutePropagation":
         raise UpdateFailed("a virtual private gateway propagates this route, so it cannot be replaced")
 

@@ -32,7 +32,7 @@ from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import DeployedResource, LiveAttribute, Pattern
 from driftwarden.resources.spec.networks import ANYWHERE_CIDRS, normalize_ip_protocol
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.types import ResourceType
@@ -112,7 +112,7 @@ def _set_rules(direction: str, update: ResourceUpdate) -> None:
 _ALREADY_APPLIED_CODES: Final = ("InvalidPermission.Duplicate", "InvalidPermission.NotFound")
 
 
-def _check_egress_remains(update: ResourceUpdate) -> None:
+def _check_egress_remains(update: CheckedUpdate) -> None:
     """Fail if the revert would unintentionally remove all egress.
 
     If the template declares no egress, `_read_egress` hides the default allow-all rule, so a revert does not

@@ -49,7 +49,7 @@ from driftwarden.resources.spec.compound import Compound, ParentElement
 from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.networks import normalize_ip_protocol
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, get_path
 from driftwarden.resources.spec.types import ResourceType
@@ -221,7 +221,7 @@ def _build_description_request(direction: str, update: ResourceUpdate, _: dict[s
     return {"GroupId": rule["GroupId"], "IpPermissions": [permission]}
 
 
-def _check_modification(direction: str, update: ResourceUpdate) -> None:
+def _check_modification(direction: str, update: CheckedUpdate) -> None:
     """Refuse the requests that EC2 rejects: another kind of peer, and a duplicate of another rule."""
     if _list_peers(update.desired) != _list_peers(update.live):
         raise UpdateFailed(f"EC2 cannot change the kind of a rule's source or destination; {RESTORE_BY_HAND}")
@@ -252,7 +252,7 @@ def _build_modification(update: ResourceUpdate, _: dict[str, Any]) -> dict[str, 
     return {"GroupId": update.live["GroupId"], "SecurityGroupRules": [change]}
 
 
-def _changes_only_description(direction: str, update: ResourceUpdate) -> bool:
+def _changes_only_description(direction: str, update: CheckedUpdate) -> bool:
     """A modification of any other value sets the description too."""
     return update.drifted.isdisjoint(_list_members(direction))
 
@@ -263,7 +263,7 @@ def _can_authorize(direction: str, record: ResourceState) -> bool:
     return has_ids and (direction == "Egress" or record.provisioned_by != "cc-api")
 
 
-def _check_groups_exist(update: ResourceUpdate) -> None:
+def _check_groups_exist(update: CheckedUpdate) -> None:
     """Refuse a rule of a deleted group, or from one. A source with an owner may be in another account."""
     rule = update.desired
     groups = [rule["GroupId"]]

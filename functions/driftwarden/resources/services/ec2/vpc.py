@@ -16,7 +16,7 @@ from driftwarden.resources.spec.converters import drop_empty_result, non_empty, 
 from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup
@@ -38,7 +38,7 @@ def _build_attribute_call(name: str, result_key: str) -> Call:
     )
 
 
-def _wants_dns_support(update: ResourceUpdate) -> bool:
+def _wants_dns_support(update: CheckedUpdate) -> bool:
     """Return whether DNS support should be enabled, which is the default."""
     return update.is_unset("EnableDnsSupport") or update.get_desired("EnableDnsSupport") is True
 

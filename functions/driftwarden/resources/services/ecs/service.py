@@ -32,7 +32,7 @@ from driftwarden.resources.spec.follow_ups import FollowUp, get_text
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, collect_identifiers
 from driftwarden.resources.spec.types import ResourceType
@@ -103,7 +103,7 @@ _DEPLOYMENT_PROPERTIES: Final = frozenset(
 """Properties that start a deployment. They can be updated only with the ECS deployment controller."""
 
 
-def _check_service(update: ResourceUpdate) -> None:
+def _check_service(update: CheckedUpdate) -> None:
     controller = update.get("main.deploymentController.type", "ECS")
     externally_managed = sorted(_DEPLOYMENT_PROPERTIES & update.drifted)
     if controller != "ECS" and externally_managed:
@@ -112,7 +112,7 @@ def _check_service(update: ResourceUpdate) -> None:
         raise UpdateFailed("Application Auto Scaling sets its DesiredCount, which a revert would undo")
 
 
-def _is_scaled(update: ResourceUpdate) -> bool:
+def _is_scaled(update: CheckedUpdate) -> bool:
     resource = update.get("main.serviceArn").rpartition(":")[2]
     if resource.count("/") == 1:
         # An older ARN lacks the cluster.

@@ -117,7 +117,12 @@ LISTENER = ParentType(
         "MutualAuthentication.Mode": Prop(
             initial_value="off", evidence="MutualAuthenticationAttributes reference"
         ),
-        "Port": Prop(write=MODIFY_LISTENER, refuse=RevertWarning("a listener requires Port", becomes_empty)),
+        "Port": Prop(
+            write=MODIFY_LISTENER,
+            refuse=RevertWarning("a listener requires Port", becomes_empty),
+            unique_within="LoadBalancerArn",
+            evidence="ModifyListener reference: DuplicateListener",
+        ),
         "Protocol": Prop(
             write=MODIFY_LISTENER,
             warn=RevertWarning("the certificate and the security policy are dropped", becomes("HTTP", "TCP")),
@@ -175,6 +180,7 @@ LISTENER_RULE = ResourceType(
         "Actions.*.AuthenticateCognitoConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
         "Actions.*.AuthenticateOidcConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
         **_declare_redirect_defaults("Actions"),
+        "Priority": Prop(unique_within="ListenerArn", evidence="SetRulePriorities reference: PriorityInUse"),
     },
     update_handler=UpdateHandler(
         resent_if_known=("Actions.*.AuthenticateOidcConfig.ClientSecret",),

@@ -17,7 +17,7 @@ from driftwarden.resources.spec.dependencies import follows
 from driftwarden.resources.spec.evidence import BUG_REPORT, CDKD_READER, RECORDED
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
 from driftwarden.resources.spec.writes import Write, as_is
@@ -58,7 +58,7 @@ def _disables_deletion_protection(desired: Any, live: Any) -> bool:
     return isinstance(desired, list) and off in desired
 
 
-def _check_no_static_addresses(update: ResourceUpdate) -> None:
+def _check_no_static_addresses(update: CheckedUpdate) -> None:
     """Fail if a Network Load Balancer has static addresses, which SetSubnets would drop."""
     for zone in update.get("main.AvailabilityZones", []):
         for address in zone.get("LoadBalancerAddresses") or ():

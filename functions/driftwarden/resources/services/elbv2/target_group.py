@@ -15,7 +15,7 @@ from driftwarden.resources.spec.dependencies import Dependency, get_number
 from driftwarden.resources.spec.evidence import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup
@@ -57,7 +57,7 @@ def _convert_target(target: Mapping[str, Any], context: ResourceRead) -> dict[st
     return result
 
 
-def _check_targets_declared(update: ResourceUpdate) -> None:
+def _check_targets_declared(update: CheckedUpdate) -> None:
     """Fail unless the template lists targets. Otherwise ECS services or Auto Scaling groups manage them."""
     if not update.record.properties.get("Targets"):
         raise UpdateFailed("the template lists no targets, so they are managed outside the stack")

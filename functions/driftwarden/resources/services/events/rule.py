@@ -24,7 +24,7 @@ from driftwarden.resources.spec.evidence import (
 from driftwarden.resources.spec.identity import DeployedResource, id_after
 from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
@@ -87,25 +87,25 @@ _ecs_parameters = chain(_ecs_fields, _ecs_names)
 _target = convert_fields(EcsParameters=_ecs_parameters)
 
 
-def _check_not_service_managed(update: ResourceUpdate) -> None:
+def _check_not_service_managed(update: CheckedUpdate) -> None:
     """Fail for rules managed by an AWS service, which only a forced request can change."""
     owner = update.get("main.ManagedBy")
     if owner is not ABSENT:
         raise UpdateFailed(f"the rule is managed by {owner}")
 
 
-def _lacks_trigger(update: ResourceUpdate) -> bool:
+def _lacks_trigger(update: CheckedUpdate) -> bool:
     return update.is_unset("EventPattern") and update.is_unset("ScheduleExpression")
 
 
-def _validate_rule(update: ResourceUpdate) -> None:
+def _validate_rule(update: CheckedUpdate) -> None:
     """Require an event pattern or a schedule, because PutRule replaces the whole rule."""
     _check_not_service_managed(update)
     if _lacks_trigger(update):
         raise UpdateFailed("a rule needs an event pattern or a schedule")
 
 
-def _needs_only_toggle(update: ResourceUpdate) -> bool:
+def _needs_only_toggle(update: CheckedUpdate) -> bool:
     """Match a rule with a role that was only enabled or disabled. PutRule would need `iam:PassRole`.
 
     Such a rule is reverted with EnableRule or DisableRule instead. Tags and targets have their own writes.
@@ -126,7 +126,7 @@ _RULE = Write(
 
 
 def _build_toggle(operation: str, state: str) -> Write:
-    def applies(update: ResourceUpdate) -> bool:
+    def applies(update: CheckedUpdate) -> bool:
         return _needs_only_toggle(update) and update.desired["State"] == state
 
     return Write(operation, _RULE_ID, body=RequestBody.CUSTOM, when=applies, check=_check_not_service_managed)

@@ -40,7 +40,7 @@ from driftwarden.resources.spec.evidence import (
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop, build_default_group, declares_any
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup
 from driftwarden.resources.spec.tagging_api import build_arn_template
@@ -69,7 +69,7 @@ _CLUSTER_MANAGED: Final = (
 )
 
 
-def _check_not_cluster_managed(update: ResourceUpdate) -> None:
+def _check_not_cluster_managed(update: CheckedUpdate) -> None:
     if update.drifted & {*_CLUSTER_MANAGED} and update.get("main.DBClusterIdentifier", ""):
         raise UpdateFailed("the drifted settings are managed by its cluster; revert the cluster")
 

@@ -9,7 +9,7 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds.dependencies import add_required_fields
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
 from driftwarden.resources.spec.warnings import (
     RevertWarning,
     becomes,
@@ -21,7 +21,7 @@ from driftwarden.resources.spec.warnings import (
 from driftwarden.resources.spec.writes import ListWrite, Write
 
 
-def build_write(kind: str, check: Callable[[ResourceUpdate], None] | None = None) -> Write:
+def build_write(kind: str, check: Callable[[CheckedUpdate], None] | None = None) -> Write:
     """Build the write for settings that take effect without ApplyImmediately.
 
     Omitting the flag leaves pending changes for the maintenance window (RDS User Guide, "Settings for DB
@@ -40,14 +40,14 @@ def build_write(kind: str, check: Callable[[ResourceUpdate], None] | None = None
     )
 
 
-def build_immediate_write(kind: str, check: Callable[[ResourceUpdate], None] | None = None) -> Write:
+def build_immediate_write(kind: str, check: Callable[[CheckedUpdate], None] | None = None) -> Write:
     """Build the write for settings that need ApplyImmediately.
 
     The flag also applies all pending changes, so the write fails if there are any. It waits until the change
     is applied, because RDS returns the old value until then. Arguments are as for `build_write`.
     """
 
-    def check_preconditions(update: ResourceUpdate) -> None:
+    def check_preconditions(update: CheckedUpdate) -> None:
         if check:
             check(update)
         check_no_pending_changes(update)
@@ -84,13 +84,13 @@ def _is_available(update: ResourceUpdate) -> bool:
     return status in {"available", "storage-optimization"}
 
 
-def check_no_pending_changes(update: ResourceUpdate) -> None:
+def check_no_pending_changes(update: CheckedUpdate) -> None:
     """Fail if changes are pending, because ApplyImmediately would apply them too."""
     if pending_names := ", ".join(_list_pending_changes(update)):
         raise UpdateFailed(f"pending maintenance changes would also be applied immediately: {pending_names}")
 
 
-def _list_pending_changes(update: ResourceUpdate) -> list[str]:
+def _list_pending_changes(update: CheckedUpdate) -> list[str]:
     values: Mapping[str, Any] = update.get("main.PendingModifiedValues", {})
     return sorted(name for name, value in values.items() if value)
 

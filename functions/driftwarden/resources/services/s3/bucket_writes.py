@@ -18,7 +18,7 @@ from driftwarden.resources.services.s3.bucket_requests import (
 from driftwarden.resources.services.s3.metadata import ABAC
 from driftwarden.resources.spec.converters import Converter
 from driftwarden.resources.spec.dependencies import excluded_by, mutually_exclusive
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, RequestBody, Write
 
 _BUCKET: Final = {"Bucket": "{id}"}
@@ -60,11 +60,11 @@ def _set_tags(update: ResourceUpdate) -> None:
         update.call("DeleteBucketTagging", {"Bucket": update.id})
 
 
-def _enables_versioning(update: ResourceUpdate) -> bool:
+def _enables_versioning(update: CheckedUpdate) -> bool:
     return bool(update.get_desired("VersioningConfiguration.Status") == "Enabled")
 
 
-def _check_versioning_unused(update: ResourceUpdate) -> None:
+def _check_versioning_unused(update: CheckedUpdate) -> None:
     """S3 does not suspend versioning for a bucket that replicates or locks objects."""
     for name in ("ObjectLockConfiguration", "ReplicationConfiguration"):
         if not (_enables_versioning(update) or update.is_unset(name)):

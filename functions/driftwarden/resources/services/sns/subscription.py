@@ -15,7 +15,7 @@ from driftwarden.resources.spec.converters import (
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import by_direction
@@ -29,7 +29,7 @@ def _get_confirmed_arn(context: ResourceRead) -> object:
     return context.id
 
 
-def _restores_body_scope(update: ResourceUpdate) -> bool:
+def _restores_body_scope(update: CheckedUpdate) -> bool:
     return bool(update.get_desired("FilterPolicyScope") == "MessageBody")
 
 
