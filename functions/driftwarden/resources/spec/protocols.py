@@ -66,7 +66,7 @@ class ResourceRead(_ResourceContext, Protocol):
 
 
 class CheckedUpdate(_ResourceContext, Protocol):
-    """What the condition and the check of a write can use. A scan runs them too, up to their first `call_read`."""
+    """What the condition and the check of a write can use. A scan runs them too, without `call_read`."""
 
     @property
     def desired(self) -> Properties: ...

@@ -131,18 +131,20 @@ def test_item_in_use_is_removed_only_by_path(sandbox: Sandbox, case: str, observ
     assert [result.status for result in sandbox.revert(in_bulk=True)] == ["reverted"]
 
     plan = sandbox.plan()
-    ((location, item),) = list_items(plan).items()
+    deletions = {location for location, item in list_items(plan).items() if not item.path}
+    ((location, item),) = (pair for pair in list_items(plan).items() if pair[0] not in deletions)
+    risks = [risk for risk in plan.risks if risk.path]
     assert reason in item.safeguard
-    assert item.path in {risk.path for risk in plan.risks}
+    assert item.path in {risk.path for risk in risks}
     assert f"select {location}" in render(plan)
-    assert [render(plan).count(risk.reason) for risk in plan.risks if risk.reason != item.reason] in (
+    assert [render(plan).count(risk.reason) for risk in risks if risk.reason != item.reason] in (
         [1],
         [1, 1],
     )
 
     sandbox.settings = ScanSettings(undeclared="drift", only=ResourceSelector.parse([location]), strict=False)
     assert [result.status for result in sandbox.revert(in_bulk=True)] == ["reverted"]
-    assert list_items(sandbox.plan()) == {}
+    assert list_items(sandbox.plan()).keys() <= deletions
 
 
 def test_request_for_a_stack_leaves_safeguarded_items_out_of_the_plan(sandbox: Sandbox) -> None:

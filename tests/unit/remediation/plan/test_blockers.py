@@ -165,9 +165,7 @@ def test_rule_that_the_live_value_already_meets_refuses_but_does_not_warn(
 ) -> None:
     rule = RevertWarning("it is short", lambda desired, _: desired < 60)
     declared = {"DelaySeconds": Prop(warn=rule, refuse=rule)}
-    monkeypatch.setattr(
-        "driftwarden.remediation.safeguards.declared_warnings.get_declared_properties", lambda _: declared
-    )
+    monkeypatch.setattr("driftwarden.resources.property_changes.get_declared_properties", lambda _: declared)
     monkeypatch.setattr("driftwarden.resources.writability.get_declared_properties", lambda _: declared)
     live, reverted = {"DelaySeconds": 20}, {"DelaySeconds": 10}
     assert list_warnings(make_record("SQS::Queue", {}), build_desired(live, reverted), live) == []
@@ -228,9 +226,7 @@ def test_refusal_extends_to_the_properties_of_a_custom_write(
 def test_removal_is_judged_by_the_value_that_it_resets_to(live: int, is_warned: bool) -> None:
     declared = {"DelaySeconds": Prop(warn="it is slow", unset=0)}
     desired = DesiredProperties(values={}, drifted=frozenset(declared))
-    with patch(
-        "driftwarden.remediation.safeguards.declared_warnings.get_declared_properties", return_value=declared
-    ):
+    with patch("driftwarden.resources.property_changes.get_declared_properties", return_value=declared):
         assert (
             bool(list_warnings(make_record("SQS::Queue", {}), desired, {"DelaySeconds": live})) is is_warned
         )
@@ -239,9 +235,7 @@ def test_removal_is_judged_by_the_value_that_it_resets_to(live: int, is_warned: 
 @pytest.mark.parametrize("loses_data", [True, False])
 def test_only_a_marked_warning_is_a_data_loss(loses_data: bool) -> None:
     declared = {"DelaySeconds": Prop(warn=RevertWarning("it is short", loses_data=loses_data))}
-    with patch(
-        "driftwarden.remediation.safeguards.declared_warnings.get_declared_properties", return_value=declared
-    ):
+    with patch("driftwarden.resources.property_changes.get_declared_properties", return_value=declared):
         losses = list_data_losses(make_record("SQS::Queue", {}), build_desired({}, {"DelaySeconds": 1}), {})
     assert bool(losses) is loses_data
 

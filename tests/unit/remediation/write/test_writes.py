@@ -375,7 +375,7 @@ def test_converter_can_omit_a_field(run_update: RunUpdate) -> None:
 def test_check_stops_custom_and_list_writes(
     run_update: RunUpdate, requests: tuple[Requests, dict[str, Any]]
 ) -> None:
-    def refuse(update: ResourceUpdate) -> None:
+    def refuse(update: CheckedUpdate) -> None:
         raise UpdateFailed("not now")
 
     def purge(update: ResourceUpdate) -> None:
