@@ -43,6 +43,11 @@ class Database:
         declared = {"GroupId": self.id, "IpProtocol": "tcp", "FromPort": 5432, "ToPort": 5432, peer: self.app}
         stack.declare("Db", "EC2::SecurityGroup", self.id, GroupDescription="db", GroupName="db")
         stack.declare("AppToDb", f"EC2::SecurityGroup{direction}", physical_id, **declared)
+        if stack.source == "cdkd" and direction == "Ingress":  # The group's capture has a copy of the rule.
+            copy = {name: value for name, value in declared.items() if name != "GroupId"}
+            copy["SourceSecurityGroupOwnerId"] = "123456789012"
+            group = stack.rows["Db"]
+            group["observedProperties"] = group["properties"] | {"SecurityGroupIngress": [copy]}
 
     def send(self, verb: str, peer: str, first: int = 5432, last: int = 5432) -> Any:
         permission: dict[str, Any] = {"IpProtocol": "tcp", "FromPort": first, "ToPort": last}

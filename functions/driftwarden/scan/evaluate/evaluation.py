@@ -46,7 +46,7 @@ from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.findings.model.author import Author
-from driftwarden.resources.registry import get_declaration, locate_in_parent
+from driftwarden.resources.registry import can_recreate, get_declaration, locate_in_parent
 from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher
 from driftwarden.scan.evaluate.custom_resources import CustomResources
 from driftwarden.scan.evaluate.finding_ids import assign_ids
@@ -235,13 +235,16 @@ def drop_repeated_elements(
     """Remove each element that only repeats an edit which another of the results reports.
 
     For example, a rule that was edited in place is also an undeclared rule of its group, and is missing from
-    cdkd's capture of that group. An element that an earlier scan reported stays: its finding has not ended.
+    cdkd's capture of that group, as is a deleted one. An element that an earlier scan reported stays: its
+    finding has not ended.
     """
     repeated = set()
     for result in results:
         for item in result.combine_members().differences:
             if item.parts and only.covers(result.record.logical_id, item.path):
                 repeated.add(locate_in_parent(result.record.resource_type, result.live or {}))
+                repeated.add(locate_in_parent(result.record.resource_type, result.record.properties))
+            elif not item.path and can_recreate(result.record):
                 repeated.add(locate_in_parent(result.record.resource_type, result.record.properties))
 
     def is_repeated(record: ResourceState, item: Difference) -> bool:
