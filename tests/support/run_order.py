@@ -22,6 +22,7 @@ RUN_FIRST: Final = (
     "e2e",
     "integration/remediation/write/test_revert_invariant.py",
     "integration/resources/test_response_fields.py",
+    "integration/gate/test_hash_seeds.py",
     "integration/coordinate_fleet",
     "integration/infra",
     "integration/secrets",
