@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from driftwarden.compare.severity import triggers
 from driftwarden.compare.severity.leaf_changes import LeafChange
-from driftwarden.compare.severity.values import is_narrower, is_unset
+from driftwarden.compare.severity.values import is_masked, is_narrower, is_unset
 from driftwarden.core.model import Properties
 
 
@@ -29,6 +29,16 @@ def widens_filter(leaf: LeafChange, _declared: Properties) -> bool:
 def removes_alternative(leaf: LeafChange, _declared: Properties) -> bool:
     """Match a list that loses a value and keeps others."""
     return leaf.path[-1] == "*" and not leaf.is_cleared
+
+
+def is_logout_url(leaf: LeafChange, _declared: Properties) -> bool:
+    """Match a URL to which Cognito sends users after they sign out, without a token."""
+    return leaf.path[0] == "LogoutURLs"
+
+
+def is_other_cluster_log(leaf: LeafChange, _declared: Properties) -> bool:
+    """Match a log of an EKS cluster that is not its audit log, such as that of the scheduler."""
+    return leaf.path[0] == "Logging" and leaf.before != "audit" and not is_masked(leaf.before)
 
 
 def raises_number(leaf: LeafChange, _declared: Properties) -> bool:

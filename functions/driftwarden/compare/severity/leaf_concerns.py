@@ -57,7 +57,6 @@ _PLAIN_TEXT: Final = re.compile(
 )
 """Words (`read-only`) or a keyword (`DEBUG`). Other text may be a credential, an address or a program."""
 _INCIDENT: Final = re.compile(r"(?i)quarantin|isolat|incident|forensic|compromis|lock.?down|legal.?hold")
-_REMOVES_ACCESS_VALUE: Final = Concern("the revert removes a value that controls access", Mark.REOPENS_ACCESS)
 _ADMITS_CALLERS: Final = compile_words(
     "key user certificate credentials? access anchor profile authorizer distribution accelerator endpoint "
     "work_group throttl[a-z]* limit quota concurren[a-z]* connections validity session"
@@ -156,7 +155,7 @@ def _check_undirected(write: LeafChange, severities: Sequence[Severity]) -> Conc
     if access is None:
         return UNKNOWN_EFFECT
     if is_unset(write.after):  # The rule's text is about another value.
-        return _REMOVES_ACCESS_VALUE._replace(rules=(access.rule,))
+        return SUSPECTED._replace(mark=Mark.REOPENS_ACCESS, rules=(access.rule,))
     return build_concern(access)
 
 

@@ -8,7 +8,7 @@ from driftwarden.resources.services.rds.docdb_neptune import (
     build_cluster_type,
     build_instance_type,
 )
-from driftwarden.resources.services.rds.modify import UNSET_REFUSAL
+from driftwarden.resources.services.rds.modify import PARAMETER_GROUP_WARNING, UNSET_REFUSAL
 from driftwarden.resources.services.rds.parameter_groups import build_default_reader
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.converters import drop_empty_result, pick
@@ -23,6 +23,7 @@ DB_INSTANCE = build_instance_type(
     {
         "DBParameterGroupName": Prop(
             response_path="DBParameterGroups.0.DBParameterGroupName",
+            warn=PARAMETER_GROUP_WARNING,
             write=MODIFY_INSTANCE,
             refuse=UNSET_REFUSAL,
         ),

@@ -16,6 +16,7 @@ pytestmark = pytest.mark.usefixtures("requests", "skip_writers")
 
 ASK_AUTHOR = "the edit may be deliberate, for example to stop an attack, so ask its author"
 LAYER = "arn:aws:lambda:eu-west-1:111122223333:layer:a:"
+CLUSTER_LOGS = "Logging.ClusterLogging.EnabledTypes"
 STREAM = {"StreamViewType": "NEW_IMAGE"}
 FILTER = {"Filters": [{"Pattern": '{"body":{"kind":["order"]}}'}]}
 VPC = {"SubnetIds": ["subnet-0a1b"], "SecurityGroupIds": ["sg-0a1b"]}
@@ -50,6 +51,18 @@ def build_strategy(weight: int) -> list[Any]:
         ),
         "switch": (("ApiGateway::Authorizer", "AuthorizerResultTtlInSeconds", 300, 0), ""),
         "word of an incident": (("SQS::Queue", "Tags", None, [{"Key": "team", "Value": "incidents"}]), ""),
+        "logout URL": (
+            ("Cognito::UserPoolClient", "LogoutURLs", ["https://a.example"], []),
+            "REOPENS ACCESS",
+        ),
+        "log that is no audit log": (
+            ("EKS::Cluster", CLUSTER_LOGS, [{"Type": "api"}], [{"Type": "api"}, {"Type": "scheduler"}]),
+            "",
+        ),
+        "removed group": (
+            ("RDS::DBInstance", "VPCSecurityGroups", ["sg-0a1b"], ["sg-0a1b", "sg-0c2d"]),
+            "REOPENS ACCESS",
+        ),
         "count of zero": (("ECS::Service", "DesiredCount", 2, 0), "RESTARTS"),
         "disabled by its name": (("ApiGateway::ApiKey", "Enabled", True, False), "REOPENS ACCESS"),
         "rule whose text is untrue": (("SQS::Queue", "RedrivePolicy.maxReceiveCount", 10, 3), ""),
@@ -63,6 +76,11 @@ def test_guess_warns_without_a_consequence(case: Case, mark: str) -> None:
     assert {(item.concern_kind, item.mark) for _, item in plan.list_items() if item.concern} == {
         (ConcernKind.GUESS, mark)
     }
+
+
+def test_audit_log_of_a_cluster_keeps_its_warning() -> None:
+    case = ("EKS::Cluster", CLUSTER_LOGS, [{"Type": "api"}], [{"Type": "api"}, {"Type": "audit"}])
+    assert get_warning(case) == "audit logging is disabled"
 
 
 def test_weight_restarts_but_grants_nothing() -> None:

@@ -140,6 +140,7 @@ RULES: Final = (
         when=triggers.becomes_unset | triggers.turns_off | triggers.changes_from("audit"),
         level=SeverityLevel.HIGH,
         title="audit logging is disabled",
+        untrue_for=directions.is_other_cluster_log,
     ),
     BuiltinRule(
         id="L-AUDIT",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.compare.severity import triggers
+from driftwarden.compare.severity import directions, triggers
 from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.core.model import SeverityLevel
 
@@ -219,6 +219,7 @@ RULES: Final = (
         when=triggers.gains_value,
         level=SeverityLevel.HIGH,
         title="tokens can be sent to a new redirect URL",
+        untrue_for=directions.is_logout_url,
     ),
     BuiltinRule(
         id="P-SUB",
