@@ -158,7 +158,10 @@ class UnreportedFinding:
             return bool(default == value)
         # Removing the declaration is how a template says "off".
         is_off = value in (ABSENT, False) or is_deeply_empty(value)
-        return is_off and not self.finding.evidence.from_snapshot
+        # Where cdkd has captured an edit, the snapshot only repeats what the template declared. Tags have no
+        # default that a lost snapshot could have known.
+        was_declared = bool(self.before.declared) or any(prop.is_resource_tags for prop in props)
+        return is_off and (was_declared or not self.finding.evidence.from_snapshot)
 
     def _relies_on_hidden_attachment(self) -> bool:
         """Return whether the value is a difference without the stack's resources that have unknown values."""

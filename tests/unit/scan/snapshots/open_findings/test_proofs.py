@@ -154,7 +154,7 @@ def test_declaration_explains_only_what_it_covers(
         ("Setting", False, False, True),
         ("Setting", {"Rules": []}, False, True),
         ("Setting", "on", False, False),
-        ("Setting", ABSENT, True, False),
+        ("Setting", ABSENT, True, True),
         ("Arn", "arn", True, True),
     ],
 )
@@ -162,6 +162,14 @@ def test_removed_declaration_explains_a_default_or_a_setting_that_is_off(
     path: str, value: Any, *, from_snapshot: bool, expected: bool
 ) -> None:
     assert is_explained(Scan({}, {}), REDECLARED, path, value, from_snapshot=from_snapshot) is expected
+
+
+@pytest.mark.parametrize(("path", "expected"), [("Setting", False), ("Tags.Team", True)])
+def test_new_snapshot_explains_no_removal_of_an_undeclared_value_except_a_tag(
+    path: str, *, expected: bool
+) -> None:
+    undeclared = replace(BEFORE, declared="")
+    assert is_explained(Scan({}, {}), NEW_SNAPSHOT, path, ABSENT, undeclared, from_snapshot=True) is expected
 
 
 def test_default_can_be_a_part_of_its_property() -> None:
