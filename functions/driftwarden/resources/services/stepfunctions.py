@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any, Final
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import Converter, json_document, map_items, pick, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import only_with
@@ -15,7 +16,8 @@ from driftwarden.resources.spec.iam_actions import (
 )
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.reads import Call, WithoutKey
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_tags_call
@@ -42,8 +44,27 @@ def _serialize_destination(value: dict[str, Any]) -> dict[str, Any]:
     return {"cloudWatchLogsLogGroup": {"logGroupArn": f"{str(arn).removesuffix(_ALL_STREAMS)}{_ALL_STREAMS}"}}
 
 
+def _check_definition_read(update: ResourceUpdate) -> None:
+    if update.get("main.definition") is ABSENT:
+        raise UpdateFailed(
+            "the request must repeat the definition, which could not be decrypted; check that the "
+            "state machine's key is enabled, and grant kms:Decrypt on it"
+        )
+
+
+# With METADATA_ONLY, the definition is "{}" (DescribeStateMachine reference).
+_WITHOUT_KEY = WithoutKey(
+    denied_code="KmsAccessDeniedException",
+    unusable_code="KmsInvalidStateException",
+    params={"includedData": "METADATA_ONLY"},
+    field="definition",
+)
 # UpdateStateMachine requires a definition or a role. Sending the unchanged role would need iam:PassRole.
-_STATE_MACHINE = Write("UpdateStateMachine", {"stateMachineArn": "{id}", "definition": "{main.definition}"})
+_STATE_MACHINE = Write(
+    "UpdateStateMachine",
+    {"stateMachineArn": "{id}", "definition": "{main.definition}"},
+    check=_check_definition_read,
+)
 _ROLE = Write("UpdateStateMachine", {"stateMachineArn": "{id}"})
 _TAGS = TagWrite(
     "TagResource",
@@ -66,7 +87,12 @@ STATE_MACHINE = ResourceType(
     camel_case_api=True,
     not_found_codes=("StateMachineDoesNotExist",),
     calls=(
-        Call("DescribeStateMachine", {"stateMachineArn": "{id}"}, status_path="status"),
+        Call(
+            "DescribeStateMachine",
+            {"stateMachineArn": "{id}"},
+            status_path="status",
+            without_key=_WITHOUT_KEY,
+        ),
         build_tags_call(
             "ListTagsForResource",
             {"resourceArn": "{id}"},

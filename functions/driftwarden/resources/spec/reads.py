@@ -10,6 +10,23 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.protocols import ResourceRead
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WithoutKey:
+    """How to repeat a main call that failed because it could not decrypt one field.
+
+    Attributes:
+        denied_code: The error code if the caller lacks `kms:Decrypt`.
+        unusable_code: The error code if nobody can use the key, for example because it is disabled.
+        params: Additional request parameters, with which AWS decrypts nothing.
+        field: The response field that then has no real value. Its properties are a gap.
+    """
+
+    denied_code: str
+    unusable_code: str
+    params: Mapping[str, Any]
+    field: str
+
+
 @dataclass(frozen=True, slots=True)
 class Call:
     """An API operation used to read a resource.
@@ -22,6 +39,7 @@ class Call:
             In the main call, indexing an empty list or returning ABSENT means the resource is deleted.
         match: Selects the resource from the main call's result list. No match means it is deleted.
         status_path: Status field in the main result, for resources that AWS still describes after deletion.
+        without_key: How the main call reads the rest of a resource whose KMS key it cannot use.
         result_key: Name under which the result is stored. Empty for the main call.
         default: Result of a secondary call whose response has nothing at `result_path`.
         paginate: Follow all pages and join the list at `result_path`, or every list if it is not a path. If
@@ -49,6 +67,7 @@ class Call:
     result_path: str | Callable[[Any, ResourceRead], Any] = ""
     match: Callable[[Any, ResourceRead], bool] | None = None
     status_path: str = ""
+    without_key: WithoutKey | None = None
     result_key: str = ""
     default: Any = ABSENT
     paginate: bool | tuple[str, str] = False

@@ -37,6 +37,7 @@ class ReadContext:
         prefetch_cache: Responses from batch calls, if any.
         allows_partial_read: Whether a denied sub-call only makes its properties UNKNOWN.
         failures: The error for each value that is UNKNOWN for that reason, or because of its `error_field`.
+        undecrypted: The error for each response path that has no value because of `Call.without_key`.
         pending_values: The values that AWS has accepted but not applied, by dotted property path.
         is_changing: Whether the resource's status says that AWS is still creating or updating it.
         optional_failures: The error for each property that is UNKNOWN because its optional call failed.
@@ -70,6 +71,7 @@ class ReadContext:
         self.skipped_targets: frozenset[str] = frozenset()
         self.allows_partial_read = False
         self.failures: dict[PropertyPath, ReadError] = {}
+        self.undecrypted: dict[str, ReadError] = {}
         self.pending_values: Mapping[str, Any] = {}
         self.is_changing = False
         self.optional_failures: dict[str, ReadError] = {}

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
-from driftwarden.aws.denials import advise_on_denied_read, format_key_advice
+from driftwarden.aws.denials import advise_on_denied_read, find_denied_resource, format_key_advice
 from driftwarden.aws.error_codes import UNKNOWN_OPERATION_CODES
 from driftwarden.aws.failures import log_failure
 from driftwarden.core.errors import ReadError
@@ -41,6 +41,8 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.calls import ALL_LISTS
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.unmodeled import mark_unmodeled_fields
+
+_DECRYPT: Final = "kms:Decrypt"
 
 
 def read_declared_type(context: ReadContext) -> ReadResult:
@@ -128,8 +130,13 @@ def _convert_responses(spec: ResourceType, context: ReadContext) -> dict[str, An
 def _find_response_errors(
     spec: ResourceType, context: ReadContext, properties: Properties
 ) -> dict[PropertyPath, ReadError]:
-    """Return the error for each value that the main response lacks, and whose `error_field` it has."""
+    """Return the error for each value that the main response lacks for a known reason."""
     errors: dict[PropertyPath, ReadError] = {}
+    for name, prop in spec.readable_properties.items():
+        if error := context.undecrypted.get(spec.get_response_path(name)):
+            errors[(name,)] = error
+            if prop.alternate in context.properties:  # Its findings have the declared name.
+                errors[(prop.alternate,)] = error
     for dotted_path, prop in spec.properties.items():
         field = prop.error_field
         if field is None or not context.get(field.path, None) or (field.when and not field.when(context)):
@@ -149,9 +156,8 @@ def _describe_response_error(field: ErrorField, context: ReadContext) -> ReadErr
     if "AccessDenied" in code:  # Also `KMSAccessDeniedException`.
         action = field.action
 
-    if action == "kms:Decrypt":
-        setting = format_key_advice(context.get("KMSKeyArn", ""))
-        advice = join_advice("Grant kms:Decrypt on the key that encrypts it", setting)
+    if action == _DECRYPT:
+        advice = _advise_on_key(context.get("KMSKeyArn", ""))
     elif action:
         advice = advise_on_denied_read([action], context.get(f"{field.path}.Message", ""))
     else:
@@ -227,7 +233,7 @@ def _run_main_call(spec: ResourceType, context: ReadContext) -> Any:
             f"{context.record.logical_id} lacks a parameter for {spec.service}:{call.operation}"
         )
 
-    response = _send_call(call, context, params)
+    response = _send_main_call(call, context, params)
     if callable(call.result_path):
         part = call.result_path(response, context)
         if part is ABSENT:
@@ -244,6 +250,34 @@ def _run_main_call(spec: ResourceType, context: ReadContext) -> Any:
         raise ResourceDeletedError
     operation = f"{call.service or spec.service}:{call.operation}"
     raise EmptyResponseError(operation, call.result_path or "anything")
+
+
+def _send_main_call(call: Call, context: ReadContext, params: Mapping[str, Any]) -> Any:
+    """Return the response. If a field cannot be decrypted, leave it out and record why."""
+    context.undecrypted = {}
+    fallback = call.without_key
+    try:
+        return _send_call(call, context, params)
+    except ReadError as error:
+        if fallback is None or error.code not in (fallback.denied_code, fallback.unusable_code):
+            raise
+        failure = error
+
+    response = _send_call(call, context, {**params, **fallback.params})
+    summary = f"{failure.operation} failed with {failure.code}"
+    action = ""
+    advice = "Check that the key that encrypts it is enabled"
+    if failure.code == fallback.denied_code:
+        action = _DECRYPT
+        advice = _advise_on_key(find_denied_resource(str(failure)))
+    context.undecrypted[f"main.{fallback.field}"] = ReadError(
+        f"{summary}. {advice}.", operation=failure.operation, code=failure.code, action=action
+    )
+    return {name: value for name, value in response.items() if name != fallback.field}
+
+
+def _advise_on_key(key_arn: str) -> str:
+    return join_advice(f"Grant {_DECRYPT} on the key that encrypts it", format_key_advice(key_arn))
 
 
 def _select_result(call: Call, response: Any) -> Any:
