@@ -35,6 +35,7 @@ from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import TagWrite
 
+_FEDERATION_ATTRIBUTE = "identities"
 _RECOVERY = [{"Priority": 1, "Name": "verified_email"}, {"Priority": 2, "Name": "verified_phone_number"}]
 
 
@@ -51,11 +52,18 @@ def _list_enabled_factors(response: dict[str, Any]) -> list[str]:
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.Arn}"}, serialize_tags=tag_map)
 
 
-def _find_federation_attribute(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-    """Cognito adds the `identities` attribute to a pool that has an identity provider."""
+def _is_standard_attribute(attribute: Any) -> bool:
+    """Match an attribute that every pool has. The name of an added one has a prefix, such as `custom:`."""
+    name = str(get_path(attribute, "Name"))
+    return ":" not in name and name != _FEDERATION_ATTRIBUTE
+
+
+def _find_cognito_attributes(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Cognito adds the standard attributes, and one more to a pool that has an identity provider."""
+    yield _is_standard_attribute
     for provider in stack.find_by_type("AWS::Cognito::UserPoolIdentityProvider"):
         if refers_to(provider.properties.get("UserPoolId"), record):
-            yield MatchByField("Name", "identities")
+            yield MatchByField("Name", _FEDERATION_ATTRIBUTE)
 
 
 def _watch_domain(path: str) -> WatchedField:
@@ -169,7 +177,7 @@ USER_POOL = ParentType(
             initial_value=UNKNOWN,
             refuse="user attributes cannot be changed or removed",
             evidence=RECORDED,
-            owned_by=_find_federation_attribute,
+            owned_by=_find_cognito_attributes,
         ),
         "Schema.*.Name": Prop(kind=ComparisonKind.CUSTOM_NAME, evidence="SchemaAttributeType reference"),
         "SmsAuthenticationMessage": Prop(empty="", write=UPDATE_POOL),

@@ -29,7 +29,11 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.pairing import ListIndex
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder, replace_hashes_with_unknown
-from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed, is_object_list
+from driftwarden.scan.snapshots.values.undeclared_values import (
+    has_unknown_initial_elements,
+    is_externally_managed,
+    is_object_list,
+)
 from driftwarden.secrets.by_path.aliases import get_ignoring_case
 
 
@@ -59,6 +63,10 @@ class UndeclaredMerger:
             return stored
         if self.encoder.restore(stored, live) == live:
             return live  # Unchanged, but stored as a hash or mask.
+        if has_unknown_initial_elements(prop) and isinstance(stored, list) and isinstance(live, list):
+            # What AWS adds to such a list for another resource stays when that resource is deleted.
+            unowned = self._differ.remove_sibling_values(prop, stored, live)
+            stored = [*stored, *(item for item in live if item not in unowned)]
         if is_object_list(declared) and not prop.is_resource_tags and _may_be_lists(stored, live):
             return self._merge_list(prop, stored, live, declared)
         if prop.path and (prop.is_resource_tags or is_externally_managed(prop)):

@@ -21,6 +21,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, Re
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.by_path.aliases import get_aliases, get_ignoring_case
 
@@ -87,12 +88,18 @@ def _is_determined_by(template: Any, value: Any) -> bool:
 
 def is_externally_managed(prop: PropertyContext) -> bool:
     """Return whether AWS, auto scaling or other resources change the property."""
-    managed = (prop.rules.service_written, prop.rules.autoscaled_by, prop.rules.owned_by)
     if prop.read_only or allows_version_prefix(prop):
         return True
-    if any(prop.schema_path in patterns for patterns in managed):
+    if prop.schema_path in prop.rules.service_written or prop.schema_path in prop.rules.autoscaled_by:
+        return True
+    if prop.schema_path in prop.rules.owned_by and not has_unknown_initial_elements(prop):
         return True
     return prop.name in AWS_MANAGED_FIELDS and not prop.is_free_form
+
+
+def has_unknown_initial_elements(prop: PropertyContext) -> bool:
+    """Return whether AWS fills a list, so that only a snapshot shows which element someone has added."""
+    return prop.spec.kind is ComparisonKind.AT_LEAST and prop.spec.initial_value is UNKNOWN
 
 
 def _drop_managed(parent: PropertyContext, values: Properties, declared: Any) -> dict[str, Any]:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from driftwarden.core.model import ReadFailure
 from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
+from tests.support.scan.captures import SOURCES, WatchedResource
+from tests.support.scanners import make_record
 
 ID = "eu-central-1_AbCdEfGhI"
 POOL = "AWS::Cognito::UserPool"
@@ -83,3 +86,53 @@ def test_a_denied_call_leaves_the_pool_unreadable(
 def test_throttled_mfa_call_is_unreadable(pool: Any, read: ResourceReader) -> None:
     pool.add_error("cognito-idp:GetUserPoolMfaConfig", "TooManyRequestsException")
     assert isinstance(read(POOL, ID), ReadFailure)
+
+
+def build_pool(*names: str) -> dict[str, Any]:
+    attributes = [{"Name": name, "AttributeDataType": "String"} for name in ("sub", "email", *names)]
+    return {"UserPoolName": "customers", "Schema": attributes}
+
+
+def watch_pool(source: str, declared: dict[str, Any], *names: str) -> WatchedResource:
+    record = replace(
+        make_record("Cognito::UserPool", {"UserPoolName": "customers"} | declared), physical_id=ID
+    )
+    watched = WatchedResource(source, record, build_pool(*names))
+    assert not watched.scan()
+    return watched
+
+
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize("declared", [{}, {"Schema": [{"Name": "email"}]}])
+def test_added_attribute_is_found_but_no_new_standard_one(source: str, declared: dict[str, Any]) -> None:
+    watched = watch_pool(source, declared)
+    assert not watched.scan(build_pool("pronouns"))
+    assert watched.scan(build_pool("pronouns", "custom:admin")) == ["Schema"]
+
+    tier = {"UserPoolTier": "PLUS"}
+    watched.deploy({**watched.record.properties, **tier}, {**watched.live, **tier})
+    assert watched.scan() == ["Schema"]
+
+
+def test_attribute_that_a_deploy_declares_is_no_finding() -> None:
+    watched = watch_pool("cloudformation", {})
+    watched.deploy({**watched.record.properties, "Schema": [{"Name": "tenant"}]}, build_pool("custom:tenant"))
+    assert not watched.scan()
+
+
+def test_attribute_of_a_deleted_identity_provider_is_no_finding() -> None:
+    watched = watch_pool("cloudformation", {})
+    provider = make_record("Cognito::UserPoolIdentityProvider", {"UserPoolId": ID})
+    for siblings in ([replace(provider, logical_id="Provider")], []):
+        watched.siblings = siblings
+        watched.deploy(watched.record.properties, build_pool("identities"))
+        assert not watched.scan()
+
+
+def test_snapshot_without_attributes_takes_them_in_without_a_finding() -> None:
+    watched = watch_pool("cloudformation", {}, "custom:old")
+    assert watched.snapshot and watched.snapshot.deployment
+    deployment = watched.snapshot.deployment.model_copy(update={"undeclared_values": {}})
+    watched.snapshot = watched.snapshot.model_copy(update={"deployment": deployment})
+    assert not watched.scan()
+    assert watched.scan(build_pool("custom:old", "custom:admin")) == ["Schema"]
