@@ -16,7 +16,7 @@ load the hashes of known secrets (`storage/secret_hashes.py`), and then run `dif
    reads for the first time (`new_reads.py`).
 4. Decide whether the findings of earlier scans are still open (`open_findings/`).
 5. Record what the next scan needs (`values/updates.py`, `open_findings/acceptances.py`,
-   `values/correct_values.py`).
+   `values/correct_values.py`, `values/edit_defaults.py`).
 
 Steps 1 to 4 only find the evidence of a deploy. `origin.py` decides whether that explains a changed value.
 

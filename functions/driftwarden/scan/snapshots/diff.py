@@ -47,6 +47,7 @@ from driftwarden.scan.snapshots.storage.document import (
 )
 from driftwarden.scan.snapshots.values.correct_values import hash_correct_values
 from driftwarden.scan.snapshots.values.deployments import identify_resource, replace_undeclared_value
+from driftwarden.scan.snapshots.values.edit_defaults import EditDefaultTracker
 from driftwarden.scan.snapshots.values.updates import (
     forget_values,
     record_code,
@@ -109,16 +110,17 @@ class SnapshotDiffer:
         stored = self._follow_pending(result, stored, origins).adopt_applied(result)
         builder = ExpectedValuesBuilder(self.scanner, self.findings, origins, self.now)
         expected = builder.build(result, stored, encoder)
-
-        comparison = ReadComparison(result, expected, self.scanner, self.findings, origins)
-        if comparison.needs_rescan():
-            rescanned = self.scanner.scan_resource(expected.record)
-            if rescanned.live is None:
-                return ResourceDiff(rescanned, stored)
-            comparison = ReadComparison(rescanned, expected, self.scanner, self.findings, origins)
-
         earlier = _get_deployment(stored)
-        compared = comparison.compare(earlier, self.now, saves_snapshots=self.saves_snapshots)
+
+        compared = self._compare(result, expected, earlier, origins)
+        if isinstance(compared, ComparedRead):
+            tracker = EditDefaultTracker(compared.result, encoder)
+            if restored := tracker.drop_undone(expected.snapshot, expected.deployment):
+                expected = builder.build(result, restored, encoder)
+                compared = self._compare(result, expected, earlier, origins)
+        if not isinstance(compared, ComparedRead):
+            return ResourceDiff(compared, stored)
+
         adopter = NewReadAdopter(self._rater, origins, self.findings)
         compared, expected = adopter.adopt(compared, expected, self.now)
         if self._is_changing(result):  # These values must not become expected.
@@ -131,8 +133,25 @@ class SnapshotDiffer:
                 compared.result, expected.snapshot.side_effects, encoder, origins, was_deployed=was_deployed
             )
         snapshot = _build_next_snapshot(expected, compared, separated)
+        snapshot = EditDefaultTracker(compared.result, encoder).track(earlier, snapshot)
         snapshot = record_origins(snapshot, origins.origins, separated.result, self.now)
         return ResourceDiff(separated.result, snapshot)
+
+    def _compare(
+        self,
+        result: ResourceScanResult,
+        expected: ExpectedValues,
+        earlier: DeploymentSnapshot | None,
+        origins: OriginFinder,
+    ) -> ComparedRead | ResourceScanResult:
+        """Compare a read with the snapshot. If that needs another read, which fails, return its result."""
+        comparison = ReadComparison(result, expected, self.scanner, self.findings, origins)
+        if comparison.needs_rescan():
+            rescanned = self.scanner.scan_resource(expected.record)
+            if rescanned.live is None:
+                return rescanned
+            comparison = ReadComparison(rescanned, expected, self.scanner, self.findings, origins)
+        return comparison.compare(earlier, self.now, saves_snapshots=self.saves_snapshots)
 
     def _select_snapshots(self, stored: Mapping[str, ResourceSnapshot]) -> dict[str, ResourceSnapshot]:
         state = self.scanner.state

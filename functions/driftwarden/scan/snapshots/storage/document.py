@@ -99,6 +99,17 @@ class AdoptedValue(LenientModel):
     hash: str
 
 
+class EditDefault(LenientModel):
+    """A value that the snapshot took in while the paths in `edits` differed (see `values/edit_defaults.py`).
+
+    `before` is what the snapshot had until then, or None if it had nothing.
+    """
+
+    path: StoredPath
+    before: Any = None
+    edits: tuple[StoredPath, ...]
+
+
 class StackOperation(LenientModel):
     """When a CloudFormation deployment ran, and the ARN of its service role, if any."""
 
@@ -200,6 +211,7 @@ class ResourceSnapshot(LenientModel):
         origins: The reasons that `explain` prints.
         failure: Set while the last deploy is a failed one.
         adopted: The values that are no finding while they stay the same.
+        edit_defaults: The expected values that may go away with an edit.
         unread_names: The new properties and child collections that no scan could read yet.
         unread_since: When a scan first failed to read one of them.
     """
@@ -216,6 +228,7 @@ class ResourceSnapshot(LenientModel):
     origins: tuple[RecordedOrigin, ...] = ()
     failure: FailureSnapshot | None = None
     adopted: tuple[AdoptedValue, ...] = ()
+    edit_defaults: tuple[EditDefault, ...] = ()
     unread_names: tuple[str, ...] = ()
     unread_since: Timestamp | None = None
 

@@ -1,0 +1,127 @@
+"""Follows the defaults that AWS fills in because of an edit, and removes when that edit is undone.
+
+For example, someone switches a TCP health check to HTTP, and AWS starts to return its default matcher. The
+snapshot takes that in, so that a later edit of the matcher is found. It also notes which paths differed then.
+If one of them is restored and the matcher is gone, the snapshot expects no matcher again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
+
+from driftwarden.compare.rules.blocks import is_deeply_empty
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, Properties, PropertyPath
+from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
+from driftwarden.core.unknown_values import contains_unknown
+from driftwarden.resources.registry import list_watched_names
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, EditDefault, ResourceSnapshot
+from driftwarden.scan.snapshots.values.undeclared_values import (
+    is_declared,
+    is_outside_capture,
+    read_undeclared_values,
+)
+from driftwarden.secrets import MASK
+
+
+@dataclass(frozen=True)
+class EditDefaultTracker:
+    """Works on one read. `result` includes the changes since the snapshot."""
+
+    result: ResourceScanResult
+    encoder: ValueEncoder
+
+    def drop_undone(
+        self, snapshot: ResourceSnapshot, deployment: DeploymentSnapshot
+    ) -> ResourceSnapshot | None:
+        """Return the snapshot without the defaults that went away with an edit, or None if none did."""
+        own_paths = [default.path for default in snapshot.edit_defaults]
+        others = [item for item in self.result.differences if not overlaps(item.path, own_paths)]
+        undone = [default for default in snapshot.edit_defaults if self._is_undone(default, others)]
+        if not undone:
+            return None
+
+        values = deployment.undeclared_values
+        absorbed = dict.fromkeys(deployment.absorbed_paths)
+        for default in undone:
+            values = replace_value(values, default.path, _get_before(default))
+            if not is_outside_capture(self.encoder.record, default.path):
+                absorbed[default.path] = None  # A deploy has captured the default meanwhile.
+        deployment = deployment.model_copy(
+            update={"undeclared_values": values, "absorbed_paths": (*absorbed,)}
+        )
+        kept = tuple(default for default in snapshot.edit_defaults if default not in undone)
+        return snapshot.model_copy(update={"deployment": deployment, "edit_defaults": kept})
+
+    def track(self, earlier: DeploymentSnapshot | None, snapshot: ResourceSnapshot) -> ResourceSnapshot:
+        """Return the next snapshot with the defaults whose edits remain, and those that `earlier` lacks."""
+        remaining = self._list_possible_edits(self.result.differences)
+        tracked = {}
+        for default in snapshot.edit_defaults:
+            if default.before is not None and self.encoder.is_secret(default.path, default.before):
+                continue  # A deploy has made it a secret.
+            if edits := tuple(path for path in default.edits if overlaps(path, remaining)):
+                tracked[default.path] = default.model_copy(update={"edits": edits})
+
+        edits = tuple(self.result.mask_path(item) for item in self.result.differences if item.path)
+        if edits and earlier and snapshot.deployment:
+            for path, before in self._iter_filled_in(earlier, snapshot.deployment):
+                tracked.setdefault(path, EditDefault(path=path, before=before, edits=edits))
+        return snapshot.model_copy(update={"edit_defaults": tuple(tracked.values())})
+
+    def _is_undone(self, default: EditDefault, differences: Sequence[Difference]) -> bool:
+        record = self.encoder.record
+        if is_declared(record, default.path) and not is_outside_capture(record, default.path):
+            return False  # Dropping it from cdkd's capture would hide the removal of a declared value.
+        remaining = self._list_possible_edits(differences)
+        if all(overlaps(path, remaining) for path in default.edits):
+            return False
+        return self._is_live(default.path, _get_before(default))
+
+    def _iter_filled_in(
+        self, old: DeploymentSnapshot, new: DeploymentSnapshot
+    ) -> Iterator[tuple[PropertyPath, Any]]:
+        """Yield each path whose live value became expected without a new declaration, with its old value."""
+        if old.identity != new.identity or old.undeclared_values is None:
+            return
+        watched_names = list_watched_names(self.encoder.record.resource_type)
+        for path in iter_differing_paths(old.undeclared_values, new.undeclared_values, ()):
+            name = str(path[0])
+            if name in watched_names or old.declarations.get(name) != new.declarations.get(name):
+                continue
+            before = get_value(old.undeclared_values, path)
+            after = get_value(new.undeclared_values, path)
+            if MASK in (before, after) or not self._is_live(path, after):
+                continue
+            if before is ABSENT:
+                before = None
+            yield path, before
+
+    def _list_possible_edits(self, differences: Iterable[Difference]) -> list[PropertyPath]:
+        """List the paths that differ or were not read. A failed read does not show an undo."""
+        unread = [gap.path for gap in self.result.resource.gaps if gap.fixable]
+        return [*map(self.result.mask_path, differences), *unread]
+
+    def _is_live(self, path: PropertyPath, stored: Any) -> bool:
+        live = get_value(self._live_values, path)
+        if contains_unknown(get_value(self._live_values, path[:1])):
+            return False
+        if stored is ABSENT:
+            return live is ABSENT or is_deeply_empty(live)
+        return bool(self.encoder.restore(stored, live) == live)
+
+    @cached_property
+    def _live_values(self) -> Properties:
+        """The undeclared live values, including those that cdkd has captured."""
+        return read_undeclared_values(self.result, replace(self.encoder.record, cdkd_capture=None))
+
+
+def _get_before(default: EditDefault) -> Any:
+    if default.before is None:
+        return ABSENT
+    return default.before
