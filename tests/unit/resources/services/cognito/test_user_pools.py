@@ -129,10 +129,24 @@ def test_attribute_of_a_deleted_identity_provider_is_no_finding() -> None:
         assert not watched.scan()
 
 
-def test_snapshot_without_attributes_takes_them_in_without_a_finding() -> None:
-    watched = watch_pool("cloudformation", {}, "custom:old")
+def downgrade_snapshot(watched: WatchedResource, **fields: Any) -> None:
     assert watched.snapshot and watched.snapshot.deployment
-    deployment = watched.snapshot.deployment.model_copy(update={"undeclared_values": {}})
+    formats = dict(watched.snapshot.deployment.read_formats)
+    del formats["Schema"]
+    deployment = watched.snapshot.deployment.model_copy(update={"read_formats": formats, **fields})
     watched.snapshot = watched.snapshot.model_copy(update={"deployment": deployment})
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_upgrade_keeps_an_open_finding(source: str) -> None:
+    watched = watch_pool(source, {"Schema": [{"Name": "email"}]})
+    assert watched.scan(build_pool("custom:admin")) == ["Schema"]
+    downgrade_snapshot(watched)
+    assert watched.scan() == watched.scan() == ["Schema"]
+
+
+def test_upgrade_takes_in_the_attributes_without_a_finding() -> None:
+    watched = watch_pool("cloudformation", {}, "custom:old")
+    downgrade_snapshot(watched, undeclared_values={})
     assert not watched.scan()
     assert watched.scan(build_pool("custom:old", "custom:admin")) == ["Schema"]
