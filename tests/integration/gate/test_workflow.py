@@ -56,6 +56,7 @@ def test_a_plan_is_stored_under_the_hash_of_its_content(gate: GateHarness) -> No
         "severity": "medium",
         "reason": "behaviour may differ",
         "rule": "G5",
+        "wording": {},
         "summary": "VisibilityTimeout changed from 30 to 120",
     }
     assert stored["plan"]["resources"][0]["changes"] == [change | rating | {"writtenHash": ANY}]
