@@ -5,18 +5,22 @@ from __future__ import annotations
 import json
 from datetime import UTC, datetime, timedelta
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 import time_machine
 
-from driftwarden.core.model import ResourceState
+from driftwarden.compare.severity.security_groups import is_widened_rule
+from driftwarden.core.model import DeletedResource, ResourceState
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_grants
+from driftwarden.resources.registry import can_recreate
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.clients import get_client
 from tests.support.gate.actions import get_last_email, open_request
 from tests.support.gate.edited_stack import EVERY_WAY, Stack, stack
 from tests.support.memory.memory_aws import build_client_error
+from tests.support.scanners import make_record
 
 __all__ = ["stack"]
 
@@ -196,3 +200,33 @@ def test_session_may_add_rules_only_to_the_group_of_the_rule(direction: str) -> 
         "arn:aws:ec2:eu-west-1:111122223333:security-group/sg-1",
         "arn:aws:ec2:eu-west-1:111122223333:security-group-rule/*",
     }
+
+
+RULE = {"GroupId": "sg-1", "IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "10.0.0.0/16"}
+
+
+@pytest.mark.parametrize(
+    ("declared", "live", "is_widened"),
+    [
+        ({}, {"FromPort": 0}, True),
+        ({}, {"CidrIp": EVERYONE}, True),
+        ({"CidrIpv6": "fd00::/8"}, {"FromPort": 0}, False),
+    ],
+)
+def test_widened_rule_must_cover_every_declared_peer(declared: Any, live: Any, is_widened: bool) -> None:
+    assert is_widened_rule(RULE | declared, RULE | live) is is_widened
+
+
+@pytest.mark.parametrize(
+    ("declared", "provisioned_by"),
+    [(RULE, "cc-api"), (RULE | {"GroupId": ""}, "sdk"), (RULE | {"CidrIp": ""}, "sdk")],
+)
+def test_rule_that_no_scan_would_find_again_is_not_put_back(declared: Any, provisioned_by: str) -> None:
+    assert not can_recreate(make_record("EC2::SecurityGroupIngress", declared, provisioned_by=provisioned_by))
+
+
+def test_outcome_keeps_the_warning_if_only_the_rescan_finds_the_rule(stack: Stack) -> None:
+    database = Database(stack)
+    database.revoke()
+    with patch("driftwarden.remediation.apply.writer.run_read", return_value=DeletedResource()):
+        assert database.revert("AppToDb").count(NEW_ID) == 2
