@@ -16,7 +16,7 @@ from driftwarden.resources.spec.iam_actions import (
 )
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate
 from driftwarden.resources.spec.reads import Call, WithoutKey
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import mapping_or_empty
@@ -44,7 +44,7 @@ def _serialize_destination(value: dict[str, Any]) -> dict[str, Any]:
     return {"cloudWatchLogsLogGroup": {"logGroupArn": f"{str(arn).removesuffix(_ALL_STREAMS)}{_ALL_STREAMS}"}}
 
 
-def _check_definition_read(update: ResourceUpdate) -> None:
+def _check_definition_read(update: CheckedUpdate) -> None:
     if update.get("main.definition") is ABSENT:
         raise UpdateFailed(
             "the request must repeat the definition, which could not be decrypted; check that the "
