@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from fnmatch import fnmatchcase
+from itertools import starmap
 from typing import Final
 
 ARN_SEPARATORS: Final = 5
@@ -38,7 +39,12 @@ def includes_pattern(wide: str, narrow: str) -> bool:
 
 def are_disjoint(first: str, second: str) -> bool:
     """Return whether no text matches both patterns."""
-    first, second = complete_arn(first), complete_arn(second)
+    # In a `StringLike`, the wildcard of a short ARN matches the missing fields, so both readings count.
+    readings = {(first, second), (complete_arn(first), complete_arn(second))}
+    return all(starmap(_are_disjoint_texts, readings))
+
+
+def _are_disjoint_texts(first: str, second: str) -> bool:
     for text, pattern in ((first, second), (second, first)):
         if is_literal(text):
             return not includes_pattern(re.sub(r"\*+", "*", _VARIABLE.sub("*", pattern)), text)

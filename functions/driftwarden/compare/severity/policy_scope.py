@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 from itertools import product, starmap
 from typing import Any, Final
 
@@ -23,7 +24,38 @@ from driftwarden.compare.severity.values import to_list
 from driftwarden.core.pairing import ListIndex
 
 _MAX_PARTS: Final = 50
-"""To compare each part of a statement reads the whole policy."""
+"""For all splits of one statement together. The lists of several conditions multiply."""
+
+
+class _Requests:
+    """The requests to which a statement applies, apart from their action and resource. It is parsed once."""
+
+    def __init__(self, statement: Statement) -> None:
+        self.statement = statement
+
+    @cached_property
+    def _conditions(self) -> list[Condition]:
+        return list_conditions(self.statement)
+
+    @cached_property
+    def _principals(self) -> set[tuple[str, str]]:
+        kinds = self.statement["Principal"] if get_principals(self.statement) else ()
+        return {(kind, name) for kind in kinds for name in get_principals(self.statement, kind)}
+
+    def covers(self, narrow: _Requests) -> bool:
+        """Return whether this has the effect of `narrow` for all of its callers. False when uncertain."""
+        has_same_effect = self.statement.get("Effect") == narrow.statement.get("Effect")
+        if not (has_same_effect and self._covers_principals(narrow)):
+            return False
+        condition = self.statement.get("Condition")
+        if not condition or condition == narrow.statement.get("Condition"):
+            return True
+        return covers_conditions(self._conditions, narrow._conditions)
+
+    def _covers_principals(self, narrow: _Requests) -> bool:
+        if "NotPrincipal" in self.statement or "NotPrincipal" in narrow.statement:
+            return str(self.statement.get("NotPrincipal")) == str(narrow.statement.get("NotPrincipal"))
+        return ("AWS", "*") in self._principals or narrow._principals <= self._principals
 
 
 def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement]) -> list[Statement]:
@@ -34,11 +66,15 @@ def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement])
     """
     others = list(others)
     unchanged = ListIndex(others)
-    return [part for item in candidates if item not in unchanged for part in _subtract(item, others)]
+    parsed = [*map(_Requests, others)]
+    return [part for item in candidates if item not in unchanged for part in _subtract(item, parsed)]
 
 
-def _subtract(statement: Statement, others: Sequence[Statement]) -> list[Statement]:
-    same_callers = [other for other in others if _covers_requests(other, statement)]
+def _subtract(
+    statement: Statement, others: Sequence[_Requests], max_parts: int = _MAX_PARTS
+) -> list[Statement]:
+    requests = _Requests(statement)
+    same_callers = [other.statement for other in others if other.covers(requests)]
     parts = [statement]
     if same_callers:
         parts = split_element(statement, "Resource")
@@ -55,17 +91,19 @@ def _subtract(statement: Statement, others: Sequence[Statement]) -> list[Stateme
             uncovered.append({**part, "Action": actions})
         elif uncovered_parts:
             uncovered.append(part)
-    if uncovered and _is_merged(statement, others):
+    if uncovered and _is_merged(statement, others, max_parts):
         return []
     return uncovered
 
 
-def _is_merged(statement: Statement, others: Sequence[Statement]) -> bool:
+def _is_merged(statement: Statement, others: Sequence[_Requests], max_parts: int) -> bool:
     """Return whether several statements together cover the principals or condition values of one."""
-    parts = split_condition(statement) or list(split_principals(statement))
-    if len(others) == 1 or not 1 < len(parts) <= _MAX_PARTS:
+    if len(others) == 1:
         return False
-    return not any(_subtract(part, others) for part in parts)
+    parts = split_condition(statement) or list(split_principals(statement))
+    if not 1 < len(parts) <= max_parts:
+        return False
+    return not any(_subtract(part, others, max_parts // len(parts)) for part in parts)
 
 
 def find_overlap(first: Statement, second: Statement) -> Statement | None:
@@ -102,15 +140,6 @@ def split_element(statement: Statement, element: str) -> list[Statement]:
     return [{**statement, element: [item]} for item in to_list(statement.get(element))] or [statement]
 
 
-def _covers_requests(wide: Statement, narrow: Statement) -> bool:
-    """Return whether `wide` has the effect of `narrow` for all of its callers. False when uncertain."""
-    if wide.get("Effect") != narrow.get("Effect") or not _covers_principals(wide, narrow):
-        return False
-    if not wide.get("Condition") or wide["Condition"] == narrow.get("Condition"):
-        return True
-    return covers_conditions(list_conditions(wide), list_conditions(narrow))
-
-
 def covers_conditions(wide: Iterable[Condition], narrow: Sequence[Condition]) -> bool:
     """Return whether each request that passes all of `narrow` passes all of `wide`. False when uncertain."""
     return all(any(item.implies(condition) for item in narrow) for condition in wide)
@@ -133,15 +162,6 @@ def _includes(patterns: Any, values: Any) -> bool:
         return True  # The usual case, for which a set of a long list would be built again and again.
     wide = _to_string_set(patterns)
     return all(any(includes_pattern(item, value) for item in wide) for value in _to_string_set(values) - wide)
-
-
-def _covers_principals(wide: Statement, narrow: Statement) -> bool:
-    if "NotPrincipal" in wide or "NotPrincipal" in narrow:
-        return str(wide.get("NotPrincipal")) == str(narrow.get("NotPrincipal"))
-    if "*" in get_principals(wide, "AWS"):
-        return True
-    kinds = narrow["Principal"] if get_principals(narrow) else ()
-    return all(get_principals(narrow, kind) <= get_principals(wide, kind) for kind in kinds)
 
 
 def _to_string_set(value: Any) -> set[str]:

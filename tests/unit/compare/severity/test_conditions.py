@@ -77,6 +77,7 @@ def test_narrower_condition_narrows_an_allow_and_weakens_a_deny(narrow: str, wid
         ("StringLike k 10.0.0.0/8", "StringLike k 10.1.0.0/16"),
         ("StringLike aws:SourceVpce vpce-1*", "StringNotEquals aws:SourceVpce vpce-12"),
         ("StringEquals k a", "ArnEquals k a"),
+        ("StringNotLike aws:SourceArn arn:*:orders", f"StringEquals aws:SourceArn {TOPIC}"),
         ("ArnLike k arn:aws:*", f"ArnLike k {TOPIC}"),
         ("IpAddress aws:SourceIp ::/0", "IpAddress aws:SourceIp 192.0.2.7"),
         ("IpAddress aws:SourceIp 192.0.2.0/24", "NotIpAddress aws:SourceIp 192.0.2.7"),
@@ -144,3 +145,9 @@ def test_grant_is_public_if_a_stranger_may_pass(condition: str, level: str) -> N
 def test_account_under_if_exists_gets_access() -> None:
     before, after = (parse(f"StringEqualsIfExists aws:SourceAccount {OWN} {more}") for more in ("", STRANGER))
     assert rate([GRANT | before], [GRANT | after]) == "critical"
+
+
+def test_lists_of_many_conditions_are_not_multiplied() -> None:
+    lists = {f"key{index:02}": ["a", "b"] for index in range(40)}
+    separate = [GRANT | parse(f"StringEquals key39 {value}") for value in "ab"]
+    assert rate(separate, [GRANT | {"Condition": {"StringEquals": lists}}]) == "high"
