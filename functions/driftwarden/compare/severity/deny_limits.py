@@ -9,6 +9,7 @@ from typing import Final
 
 from driftwarden.compare.severity.conditions import Comparison, Condition, list_conditions
 from driftwarden.compare.severity.policies import Statement, get_principals, is_allow
+from driftwarden.compare.severity.policy_scope import covers_conditions
 
 _SERVICE_KEYS: Final = frozenset({"aws:viaawsservice", "aws:principalisawsservice", "aws:calledvia"})
 """A stranger may avoid a Deny that exempts AWS services. To remove it still admits direct requests."""
@@ -24,6 +25,30 @@ def is_limit(statement: Statement, like: Statement | None = None) -> bool:
         return False
     expected = [item for item in list_conditions(like or {}) if item.key in _SERVICE_KEYS]
     return all(item in expected or _denies_strangers(item, expected) for item in list_conditions(statement))
+
+
+def may_stop_strangers(statement: Statement) -> bool:
+    """Return whether a canonical statement may deny a stranger something, as a Deny on an object's tag does.
+
+    That is not so if it names the callers whom it denies, or only demands TLS, which anyone can use.
+    """
+    if is_allow(statement) or not _names_everyone(statement):
+        return False
+    return not any(
+        item.admits_only_fixed_callers or _is_weak_transport(item) for item in list_conditions(statement)
+    )
+
+
+def stops_same_strangers(live: Statement, expected: Statement) -> bool:
+    """Return whether a Deny applies wherever an expected one does, except to some fixed callers."""
+    conditions = (item for item in list_conditions(live) if not item.rejects_only_fixed_callers)
+    return _names_everyone(live) and covers_conditions(conditions, list_conditions(expected))
+
+
+def _is_weak_transport(condition: Condition) -> bool:
+    if condition.key == "s3:tlsversion":
+        return condition.operator.startswith("NumericLessThan")
+    return condition.key == "aws:securetransport" and condition.values == {str(condition.is_negated).lower()}
 
 
 def _names_everyone(statement: Statement) -> bool:

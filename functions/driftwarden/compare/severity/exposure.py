@@ -18,7 +18,7 @@ from driftwarden.compare.canonical.policy import RELATIVE_API_PREFIX, is_policy
 from driftwarden.compare.rules.elements import to_plain_text
 from driftwarden.compare.severity.conditions import list_conditions
 from driftwarden.compare.severity.deleted_principals import find_deleted_ids
-from driftwarden.compare.severity.deny_limits import is_limit
+from driftwarden.compare.severity.deny_limits import is_limit, may_stop_strangers, stops_same_strangers
 from driftwarden.compare.severity.policies import (
     Statement,
     extract_statements,
@@ -140,22 +140,34 @@ class PolicyEdit:
         return all(self._subtract([_EVERY_METHOD], [grant], grant) for grant in grants)
 
     def iter_exposed(self) -> Iterator[Statement]:
-        """Yield the parts of live grants that became public because a limit was removed or weakened."""
+        """Yield the parts of live grants that became public because a Deny was removed or weakened."""
         grants = list(filter(self._reaches_everyone, self.live))
         if self.is_open_api and is_unset(self.after):
             grants = [_ANY_API_CALL]
+        if not grants:
+            return
 
-        for limit in self.recorded:
-            if not grants or limit in self.live or not self._is_limit(limit, like=limit):
+        denies = [item for item in self.live if not is_allow(item) and self._is_enforced(item)]
+        seen = set()
+        for deny in self.recorded:
+            if deny in self.live or not (self._is_enforced(deny) and may_stop_strangers(deny)):
                 continue
-            remaining = [
-                item for item in self.live if self._is_limit(item, like=limit) and self._is_expected(item)
-            ]
+            if not find_uncovered([deny], denies):
+                continue
+            remaining = [item for item in denies if self._replaces(item, deny)]
             for grant in grants:
-                lost = self._subtract([limit], remaining, grant)
+                lost = self._subtract([deny], remaining, grant)
                 overlaps = (find_overlap(self._to_scope(grant, grant), part) for part in lost)
                 for scope in self._subtract(filter(None, overlaps), remaining, grant):
-                    yield {"Effect": "Allow", "Principal": {"AWS": ["*"]}, **scope}
+                    if str(scope) not in seen:
+                        seen.add(str(scope))
+                        yield {"Effect": "Allow", "Principal": {"AWS": ["*"]}, **scope}
+
+    def _replaces(self, live: Statement, expected: Statement) -> bool:
+        """Return whether a live Deny stops the strangers that an expected one stopped, in its own scope."""
+        if is_limit(live, like=expected) and self._is_expected(live):
+            return True
+        return not is_limit(expected, like=expected) and stops_same_strangers(live, expected)
 
     def _subtract(
         self, statements: Iterable[Statement], others: Sequence[Statement], example: Statement
@@ -175,11 +187,12 @@ class PolicyEdit:
         return [item for item in self.recorded if self._is_limit(item) and not find_uncovered([item], limits)]
 
     def _is_limit(self, statement: Statement, like: Statement | None = None) -> bool:
+        return self._is_enforced(statement) and is_limit(statement, like)
+
+    def _is_enforced(self, statement: Statement) -> bool:
         # KMS accepts a statement that lacks one of these elements, and ignores it (see PutKeyPolicy).
         is_complete = all({name, f"Not{name}"} & statement.keys() for name in ("Action", "Resource"))
-        if self.resource_type.startswith("AWS::KMS::") and not is_complete:
-            return False
-        return is_limit(statement, like)
+        return is_complete or not self.resource_type.startswith("AWS::KMS::")
 
     def _is_expected(self, limit: Statement) -> bool:
         """Match an expected limit, even with more or fewer callers. Any other is the editor's."""

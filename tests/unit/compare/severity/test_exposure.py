@@ -129,6 +129,35 @@ class TestDeny:
         grant = {**READ, "Resource": f"{BUCKET}/*.pdf"}
         assert rate_bucket([deny, grant], [grant]) == level
 
+    @pytest.mark.parametrize(
+        ("deny", "level"),
+        [
+            (limit("StringEquals", "s3:ExistingObjectTag/private", "yes"), "critical"),
+            (limit("StringEquals", "aws:PrincipalType", "Anonymous"), "critical"),
+            (limit("StringNotEquals", "aws:Referer", "a"), "critical"),
+            (limit("Bool", "aws:SecureTransport", "true"), "critical"),
+            (limit("IpAddress", "aws:SourceIp", "203.0.113.0/28"), "high"),
+            (limit("NumericLessThan", "s3:TlsVersion", "1.2"), "high"),
+            ({**OWN_READ, "Effect": "Deny"}, "high"),
+        ],
+    )
+    def test_removed_deny_that_is_no_limit_is_critical_if_it_stopped_strangers(
+        self, deny: Any, level: str
+    ) -> None:
+        assert rate_bucket([deny, READ], [READ]) == level
+        assert rate_bucket([LIMIT, deny, READ], [LIMIT, READ]) != "critical"
+
+    def test_deny_that_is_no_limit_exposes_only_what_it_no_longer_denies(self) -> None:
+        first, second, both = (
+            limit("StringEquals", "s3:ExistingObjectTag/a", tags) for tags in ("b", "c", ["b", "c"])
+        )
+        assert rate_bucket([both, READ], [first, READ]) == "critical"
+        office = {**first, "Condition": first["Condition"] | OFFICE}
+        assert rate_bucket([first, READ], [office, READ]) == "high"
+        assert rate_bucket([first, READ], [{**first, "Principal": {"AWS": OWN}}, READ]) == "critical"
+        assert rate_bucket([both, READ], [first, second, READ]) == "medium"
+        assert rate_bucket([first, READ], [{**both, "Action": "s3:Get*"}, READ]) == "high"
+
     def test_limit_that_replaces_the_expected_one_does_not_count(self) -> None:
         other = limit("NotIpAddress", "aws:SourceIp", "198.51.100.7/32")
         narrower = limit("NotIpAddress", "aws:SourceIp", "203.0.113.1/32")
