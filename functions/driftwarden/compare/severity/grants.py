@@ -88,9 +88,9 @@ def classify_policies(edit: PolicyEdit, path: PropertyPath = ()) -> list[Severit
         ]
     else:
         severities = [*classify_identity_policy(edit, added)]
-    if edit.deleted_ids:  # After the grants, so that one of the same level supplies the finding's reason.
-        severities.append(_DELETED_PRINCIPAL)
     severities += _classify_removed_denies(edit.lost_denies)
+    if edit.deleted_ids:  # After the edits, so that one of the same level supplies the finding's reason.
+        severities.append(_DELETED_PRINCIPAL)
     if edit.opens_api():
         severities.append(REMOVED_DENY)
     if severities:

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.compare.severity.access_levels import AccessLevel, find_access_level
-from driftwarden.compare.severity.escalation import classify_new_escalation
+from driftwarden.compare.severity.escalation import classify_new_escalation, find_escalations
 from driftwarden.compare.severity.exposure import PolicyEdit
 from driftwarden.compare.severity.policies import Statement, applies_to_all_resources, get_actions, is_allow
 from driftwarden.compare.severity.policy_scope import find_uncovered
@@ -54,7 +54,7 @@ def classify_identity_policy(edit: PolicyEdit, added: Sequence[Statement]) -> It
         yield ADMIN
 
     escalation = classify_new_escalation(edit.recorded, edit.live)
-    if escalation is ESCALATION.level:
+    if escalation is ESCALATION.level or (loses_deny and _frees_administrator(edit)):
         yield ESCALATION
     elif escalation:
         yield _SCOPED_ESCALATION
@@ -79,6 +79,17 @@ def classify_identity_grant(resource_type: str, statement: Statement) -> Severit
     if is_wide:
         return severity.reword(Wording(title=f"{severity.reason}, on all resources"))
     return severity
+
+
+def _frees_administrator(edit: PolicyEdit) -> bool:
+    """Return whether a weakened Deny kept a grant of everything from IAM, where it can remove any other."""
+    if not _allows_everything(edit.live):
+        return False
+    freed = find_escalations([{**item, "Effect": "Allow"} for item in edit.lost_denies])
+    return any(
+        path[0].startswith("iam:") and level is freed.get(path) is SeverityLevel.CRITICAL
+        for path, level in find_escalations(edit.live).items()
+    )
 
 
 def _allows_everything(statements: Sequence[Statement]) -> bool:

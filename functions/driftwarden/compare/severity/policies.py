@@ -15,7 +15,9 @@ from driftwarden.compare.severity.values import to_list
 
 Statement: TypeAlias = Mapping[str, Any]
 
-_PARTITION_AND_ACCOUNT: Final = re.compile(r"^arn:(?:aws[\w-]*|\*)(:[^:]*:[^:]*:)(?:\d{12}|\*):")
+_PARTITION_AND_ACCOUNT: Final = re.compile(r"^arn:[\w*?-]+(:[^:]*:[^:]*:)[\d*?]+:")
+_OWN_ACCOUNT: Final = re.compile(r"\$\{aws:(?:Principal|Resource)Account\}", re.IGNORECASE)
+_WILDCARDS: Final = re.compile(r"[*?]{2,}")
 _MAX_DEPTH: Final = 40
 
 
@@ -122,11 +124,15 @@ def applies_to_all_resources(statement: Statement, service: str = "*", resource:
     if "NotResource" in statement or has_wildcard_resource(statement):
         return True
     region = "*" if service == "*" else ""
-    # Which partition and account are the resource's own is not known here, so each one counts.
-    patterns = (
-        _PARTITION_AND_ACCOUNT.sub(r"arn:*\1*:", complete_arn(item)) for item in get_resources(statement)
-    )
+    patterns = map(_simplify_arn, get_resources(statement))
     return any(includes_pattern(item, f"arn:aws:{service}:{region}:*:{resource}") for item in patterns)
+
+
+def _simplify_arn(pattern: str) -> str:
+    """Return a pattern with `*` for its partition, its account and each run of wildcards, such as `?*`."""
+    pattern = _WILDCARDS.sub(lambda run: "*" if "*" in run[0] else run[0], _OWN_ACCOUNT.sub("*", pattern))
+    # Which partition and account are the resource's own is not known here, so each one counts.
+    return _PARTITION_AND_ACCOUNT.sub(r"arn:*\1*:", complete_arn(pattern))
 
 
 def has_wildcard_resource(statement: Statement) -> bool:

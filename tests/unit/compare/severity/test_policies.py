@@ -299,3 +299,40 @@ class TestTrustPolicy:
         restricted = {**TRUST_STATEMENT, "Condition": {"StringEquals": {"sts:ExternalId": "x"}}}
         result = classify("IAM::Role", [restricted], [TRUST_STATEMENT], "AssumeRolePolicyDocument")
         assert result == ("A-TRUST-COND", "high")
+
+
+class TestAdministrator:
+    WITHOUT_MFA = DENY_IAM | {"Condition": {"BoolIfExists": {"aws:MultiFactorAuthPresent": "false"}}}
+    DENY_NETWORKS = DENY_IAM | {"Action": "ec2:CreateVpc"}
+
+    @pytest.mark.parametrize(
+        "resource",
+        [
+            "arn:aws:*:*:${aws:PrincipalAccount}:*",
+            "arn:a*:*:*:????????????:*",
+            "arn:aws:iam::*:role/?*",
+            "arn:aws:iam::*:***",
+        ],
+    )
+    def test_other_spelling_of_every_role_is_critical(self, resource: str) -> None:
+        assert classify("IAM::ManagedPolicy", [], [allow("*", resource)])[1] == "critical"
+
+    def test_deny_of_iam_that_no_longer_applies_is_critical(self) -> None:
+        assert self.rate(allow("*"), [self.WITHOUT_MFA], [self.DENY_NETWORKS]) == "critical"
+
+    def test_deny_that_does_not_keep_an_administrator_from_iam_is_high(self) -> None:
+        assert self.rate(ALL_BUT_S3, [self.WITHOUT_MFA], [self.DENY_NETWORKS]) == "high"
+        assert self.rate(allow("*"), [self.WITHOUT_MFA, DENY_IAM], [DENY_IAM]) != "critical"
+        functions = DENY_IAM | {"Action": "lambda:*", **WITH_MFA}
+        assert self.rate(allow("*"), [functions, self.WITHOUT_MFA], [self.WITHOUT_MFA]) == "high"
+
+    def rate(self, grant: Any, before: list[Any], after: list[Any]) -> str:
+        return classify("IAM::ManagedPolicy", [grant, *before], [grant, *after])[1]
+
+
+def test_deleted_role_does_not_hide_a_removed_deny() -> None:
+    role, unique_id = (
+        OWN_ACCOUNT | {"Principal": {"AWS": name}} for name in (f"{IAM}:role/a", "AROAEXAMPLE")
+    )
+    deny = OWN_ACCOUNT | {"Effect": "Deny"}
+    assert classify("SQS::QueuePolicy", [role, deny], [unique_id]) == ("A-DENY", "high")
