@@ -48,7 +48,8 @@ A grant to `*` is public, and critical, unless one of these limits it:
   the expected policy must have it too, unless this is the first policy of a regional or edge REST API.
 
 Removing or weakening a Deny is critical if any part of a grant becomes public. So is replacing its
-callers, except on such an API. One more address in its list is high.
+callers, except on such an API. One more address in its list is high. A Deny that only demands TLS, or that
+names the callers whom it denies, stops no stranger.
 
 ## AWS's own accounts
 
@@ -134,7 +135,7 @@ _CODED_RULES: Final = {
     "A-NARROW": ("All policies", "A grant is removed or narrowed, or a Deny or a session policy is added"),
     "A-POWER": (_IDENTITY, "`PowerUserAccess` is attached"),
     "A-SVCWILD": (_IDENTITY, "`service:*` is allowed"),
-    "A-TRUST-ACC": (_TRUST, "The trust policy admits another principal"),
+    "A-TRUST-ACC": (_TRUST, "The trust policy admits another principal, or has another condition"),
     "A-TRUST-ANY": (_TRUST, "The trust policy admits `*`. High if a condition restricts the callers"),
     "A-TRUST-COND": (_TRUST, "The trust policy loses an external id, MFA or source condition"),
     "A-TRUST-GONE": ("Trust and resource policies", "An id such as `AROA...` replaces an expected ARN"),

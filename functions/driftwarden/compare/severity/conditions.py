@@ -144,7 +144,7 @@ class Condition:
         if self.is_negated:
             return wide.is_negated and self._includes(wide)
         if wide.is_negated:
-            return self.key in _SINGLE_VALUED_KEYS and self._is_disjoint(wide)
+            return _is_single_valued(self.key) and self._is_disjoint(wide)
         return wide._includes(self)
 
     def _names_fixed_callers(self) -> bool:
@@ -228,10 +228,14 @@ def _parse_condition(name: str, key: str, values: frozenset[str]) -> Condition:
         key=key,
         values=values,
         operator=operator,
-        set_operator="" if key in _SINGLE_VALUED_KEYS else set_operator,
+        set_operator="" if _is_single_valued(key) else set_operator,
         is_negated=is_negated,
         passes_without_key=passes,
     )
+
+
+def _is_single_valued(key: str) -> bool:
+    return key in _SINGLE_VALUED_KEYS or key.endswith(":sub")  # A token has one subject.
 
 
 def _includes_value(outer: Condition, wide: str, inner: Condition, narrow: str) -> bool:

@@ -24,7 +24,10 @@ _PROVIDER: Final = re.compile(rf"(?:arn:.*:oidc-provider/)?({re.escape(_PUBLIC_I
 """An enterprise can have an issuer of its own, below the public one."""
 _SUBJECT: Final = re.compile(r"repo:(?P<repository>(?P<owner>[^/:]+)[^:]*)(?::.*)?")
 _BRANCH: Final = re.compile(r"repo:(?P<repository>[^/:]+/[^/:]+):ref:refs/heads/[^:]+")
-_EVERY_REPOSITORY: Final = re.compile(r"(?:repo:)?\*(?:/\*)?(?::.*)?|repo\*")
+_EVERY_REPOSITORY: Final = re.compile(
+    r"(?:repo:)?\*+(?:/\*)?(?::\*|:pull_request|:(?:ref|environment):[^:]*)?|repo\*"
+)
+"""A context that any repository can have. Another claim, such as `job_workflow_ref`, may name an owner."""
 
 
 class GitHubGrowth(Enum):
@@ -106,7 +109,10 @@ def _split_subject(conditions: Sequence[Condition], key: str) -> tuple[Condition
 def _adds_branch(expected: Sequence[Condition], live: Sequence[Condition], key: str, value: str) -> bool:
     """Return whether a subject is one branch of an expected repository, under its other conditions."""
     subject, others = _split_subject(expected, key)
-    return subject is not None and covers_conditions(others, live) and _is_branch_of(subject, value)
+    if subject is None or not _is_branch_of(subject, value):
+        return False
+    # With the branch in its list, the expected statement must cover the live one, also in its operator.
+    return covers_conditions([replace(subject, values=frozenset({value})), *others], live)
 
 
 def _is_branch_of(subject: Condition, value: str) -> bool:

@@ -56,10 +56,21 @@ _CONDITION_REMOVED: Final = build_severity(
 _ACCOUNT: Final = build_severity(
     "A-TRUST-ACC", SeverityLevel.HIGH, "another account or service can assume this role"
 )
+_OTHER_CONDITION: Final = build_severity(
+    _ACCOUNT.rule, SeverityLevel.HIGH, "the trust policy's conditions admit other requests"
+)
 _SESSION_TAGS: Final = build_severity(
     "A-TRUST-TAG", SeverityLevel.HIGH, "trusted callers can set session tags"
 )
-_ORDER: Final = (_ANYONE, *_GITHUB.values(), _MATCHING, _CONDITION_REMOVED, _ACCOUNT, _SESSION_TAGS)
+_ORDER: Final = (
+    _ANYONE,
+    *_GITHUB.values(),
+    _MATCHING,
+    _CONDITION_REMOVED,
+    _ACCOUNT,
+    _OTHER_CONDITION,
+    _SESSION_TAGS,
+)
 """Of the severities with the same level, the first supplies the finding's reason."""
 
 
@@ -97,8 +108,10 @@ def _classify_statement(edit: PolicyEdit, statement: Statement) -> Iterator[Seve
             yield _MATCHING
         elif is_condition_removed(edit.recorded, statement, _CONDITION_KEYS):
             yield _CONDITION_REMOVED
-        else:
+        elif find_uncovered([grant], ({**item, "Condition": {}} for item in edit.recorded)):
             yield _ACCOUNT
+        else:
+            yield _OTHER_CONDITION
 
 
 def _only_adds_session_tags(edit: PolicyEdit, grant: Statement) -> bool:

@@ -64,6 +64,8 @@ def rate(before: list[Any], after: list[Any]) -> tuple[str, str]:
         (MAIN, "repo:*:ref:refs/heads/main", EVERY_REPOSITORY),
         (MAIN, "repo:*/*", EVERY_REPOSITORY),
         (MAIN, "*", EVERY_REPOSITORY),
+        (MAIN, "repo:*:environment:prod", EVERY_REPOSITORY),
+        (MAIN, "*:acme/shop:*", FEDERATED),
     ],
 )
 def test_added_subject_is_rated_by_whom_it_admits(expected: str, added: str, rating: Any) -> None:
@@ -79,6 +81,9 @@ def test_added_subject_is_rated_by_whom_it_admits(expected: str, added: str, rat
         ([trust(RELEASE, "repo:mallory/a:*")], OTHER_OWNER),
         ([trust(repository_owner_id="1")], FEDERATED),
         ([trust(MAIN, operator="StringNotLike")], FEDERATED),
+        ([trust(MAIN, operator="StringLikeIfExists")], FEDERATED),
+        ([trust(MAIN, RELEASE, operator="ForAllValues:StringLike")], FEDERATED),
+        ([trust(MAIN, RELEASE, operator="ForAnyValue:StringLike")], BRANCH),
         ([trust(MAIN, aud="")], FEDERATED),
         ([trust(MAIN, RELEASE, aud=["sts.amazonaws.com", "other"])], FEDERATED),
         ([trust(RELEASE, aud="")], FEDERATED),
@@ -129,3 +134,13 @@ def test_deny_may_exempt_another_branch(added: str, level: str) -> None:
 def test_session_tags_for_a_trusted_account_add_no_account() -> None:
     account = {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "sts:AssumeRole"}
     assert rate([account], [account | {"Action": ["sts:AssumeRole", "sts:TagSession"]}]) == SESSION_TAGS
+
+
+def test_required_subject_narrows_the_trust() -> None:
+    assert rate([trust(MAIN, operator="ForAllValues:StringLike")], [trust(MAIN)])[0] == "low"
+
+
+def test_other_condition_for_a_trusted_account_adds_no_account() -> None:
+    account = {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "sts:AssumeRole"}
+    before, after = (account | {"Condition": {"StringEquals": {"sts:ExternalId": value}}} for value in "ab")
+    assert rate([before], [after]) == ("high", "the trust policy's conditions admit other requests")
