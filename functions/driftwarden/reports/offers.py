@@ -19,7 +19,8 @@ from driftwarden.reports.stack_commands import Offer, StackCommands
 
 MAX_SHOWN_FINDINGS: Final = 20
 """An alert or a prompt shows this many findings of an edit, and no offer names any others."""
-_VARIABLES: Final = re.compile(r"Environment|\w*Variables")
+_HIDDEN_PROPERTIES: Final = re.compile(r"Environment|\w*Variables|Definition")
+"""CloudTrail hides these as a whole. `Definition` is that of a state machine."""
 
 
 def select_offer(
@@ -98,7 +99,7 @@ def _may_be_hidden(finding: Finding, details: FindingDetails) -> bool:
     """
     if details.who and details.who.certainty == "exact":
         return False
-    if any(_VARIABLES.fullmatch(str(step)) for step in finding.path):
+    if any(_HIDDEN_PROPERTIES.fullmatch(str(step)) for step in finding.path):
         return True
     return isinstance(finding.live, str) and not (_is_element(finding) or is_plain_weakening(finding))
 

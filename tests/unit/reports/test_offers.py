@@ -101,6 +101,13 @@ def test_revert_adds_no_value_that_may_be_containment(edited: dict[str, Any], ce
     assert count_named(add_layer(**edited), certainty)[0] == 0
 
 
+def test_revert_adds_no_part_of_a_hidden_definition() -> None:
+    states = {"Work": {"Type": "Pass", "End": True}}
+    declared = {"Definition": {"StartAt": "Work", "States": states}}
+    stopped = {"StartAt": "Stop", "States": states | {"Stop": {"Type": "Fail"}}}
+    assert count_named(scan("StepFunctions::StateMachine", declared, Definition=stopped), "operation")[0] == 0
+
+
 @pytest.mark.parametrize(
     "fields",
     [

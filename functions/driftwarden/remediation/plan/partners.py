@@ -266,7 +266,7 @@ def _iter_couplings(
 
     for group in declaration.reverted_together:
         for path in group:
-            yield [path], [other for other in group if other != path]
+            yield [path], [other for other in group if other != path] or group
 
 
 def _is_removed(finding: Finding) -> bool:

@@ -169,6 +169,8 @@ STATE_MACHINE = ResourceType(
             evidence="LoggingConfiguration reference",
         ),
     ),
+    # States name each other, and the fields of a state depend on its type (States Language specification).
+    reverted_together=(("Definition",),),
     writes=(_ROLE, _STATE_MACHINE, _TAGS),
     update_handler=UpdateHandler(
         not_resent=("DefinitionS3Location", "DefinitionSubstitutions"),

@@ -111,7 +111,8 @@ class ResourceType:
         alternatives: Groups of properties and child collections whose elements can replace each other, such
             as inline and managed policies. `writes` must add to all of a group before it removes from any.
         reverted_together: Groups of dotted paths whose values only work together. A request for one finding
-            also reverts the others of its group. The fields of a dependency need no group.
+            also reverts the others of its group. A group of one path couples the values below it. The fields
+            of a dependency need no group.
         recreation: How a revert puts back a deleted resource of this type, if it can.
         follow_up: The step that reverted values need to take effect, whichever API writes them.
         update_handler: What a Cloud Control update must take into account, if the resource gets one.

@@ -121,6 +121,15 @@ def test_partner_is_older_than_a_finding_that_no_scanner_has_seen() -> None:
     assert list_exclusions(complete(details, EVERYONE, lambda: history)) == [FOUND_APART]
 
 
+def test_parts_of_a_definition_are_reverted_together() -> None:
+    work = {"Type": "Pass", "End": True}
+    declared = {"StartAt": "Work", "States": {"Work": work}}
+    live = {"StartAt": "Work", "States": {"Work": {"Type": "Pass", "Next": "Copy"}, "Copy": work}}
+    details = scan_edit("StepFunctions::StateMachine", {"Definition": declared}, {"Definition": live})
+    added = {format_path(finding.path) for finding in complete(details, "States.Copy").added}
+    assert added == {"Definition.States.Work.End", "Definition.States.Work.Next"}
+
+
 EVE = make_author("eve")
 
 
