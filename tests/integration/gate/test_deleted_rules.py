@@ -230,3 +230,15 @@ def test_outcome_keeps_the_warning_if_only_the_rescan_finds_the_rule(stack: Stac
     database.revoke()
     with patch("driftwarden.remediation.apply.writer.run_read", return_value=DeletedResource()):
         assert database.revert("AppToDb").count(NEW_ID) == 2
+
+
+def test_rule_that_is_deleted_after_the_approval_keeps_the_added_one(stack: Stack) -> None:
+    """The approver was not told that the group may be left with neither rule."""
+    database = Database(stack)
+    database.send("authorize", "10.0.0.0/8")
+    plan = open_request(stack.gate, findings=[database.find_id("Db")])
+    stack.gate.decide(plan)
+    database.revoke()
+    assert stack.gate.execute(plan) == {"results": {"changedSincePlanned": 1}}
+    assert "has a risk that the plan did not show" in json.dumps(stack.gate.list_documents("results"))
+    assert database.list_peers() == ["10.0.0.0/8"]

@@ -34,7 +34,8 @@ def find_plan_change(approved: PlanEntry, fresh: PlanEntry) -> str:
         return "its undeclared values changed"
     if not all(_has_same_effect(old, new) for old, new in pairs):
         return "its planned update changed"
-    if guarded := [new.path or "the deletion" for old, new in pairs if _list_guards(new) - _list_guards(old)]:
+    guarded = [new.path or "the deletion" for old, new in pairs if _has_new_guard(approved, old, new)]
+    if guarded:
         return f"the revert of {', '.join(guarded)} has a risk that the plan did not show"
     return ""
 
@@ -86,13 +87,18 @@ def _has_same_fields(approved: PlanItem, fresh: PlanItem, fields: Any) -> bool:
     return compute_hash(before) in (compute_hash(after), compute_hash(strip_fingerprints(after)))
 
 
-def _list_guards(item: PlanItem) -> set[str]:
-    """Return which guards an item has, without their wording."""
-    guards = {
+def _has_new_guard(entry: PlanEntry, approved: PlanItem, fresh: PlanItem) -> bool:
+    # A plan of an earlier release has neither drift hashes nor the kinds of its safeguards.
+    if entry.drift_hashes and not set(fresh.safeguard_kinds) <= set(approved.safeguard_kinds):
+        return True
+    return bool(_list_flags(fresh) - _list_flags(approved))
+
+
+def _list_flags(item: PlanItem) -> set[str]:
+    flags = {
         "reopens access": item.reopens_access,
         "restarts": item.restarts,
-        "safeguard": item.safeguard,
         "unknown owner": item.is_owner_unknown,
         "not removable": isinstance(item, PlannedRemoval) and item.cannot,
     }
-    return {name for name, value in guards.items() if value}
+    return {name for name, value in flags.items() if value}

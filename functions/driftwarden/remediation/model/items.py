@@ -81,6 +81,7 @@ class PlanItem(ExtensibleModel):
     `warnings` are the reasons of its warning that have no severity. The plan's `risks` are the others.
     `markReason` is the one of these that explains the item's mark. The warning starts with it.
     `safeguard` says why the item is applied only if its own path is selected.
+    `safeguardKinds` names all its safeguards, also if that path is selected.
     `concern` says why a gate request for a stack leaves it out, and `concernKind` on what evidence.
     `dependents` are applied with the item.
     `follow_ups` are the steps, each ending in its command, without which the item does not take effect.
@@ -104,6 +105,7 @@ class PlanItem(ExtensibleModel):
     warnings: tuple[str, ...] = ()
     mark_reason: str = ""
     safeguard: str = ""
+    safeguard_kinds: tuple[str, ...] = ()
     concern: str = ""
     concern_kind: ConcernKind | None = None
     reopens_access: bool = False

@@ -195,8 +195,10 @@ class ItemBuilder:
         self, finding: Finding, write: ItemWrite, consequences: Consequences
     ) -> dict[str, Any]:
         fields: dict[str, Any] = {}
-        if consequences.safeguards and not self._checks.only.names(finding.logical_id, finding.path):
-            fields["safeguard"] = consequences.safeguards[0].reason
+        if safeguards := consequences.safeguards:
+            fields["safeguard_kinds"] = self._checks.safeguards.list_kinds(write)
+            if not self._checks.only.names(finding.logical_id, finding.path):
+                fields["safeguard"] = safeguards[0].reason
         if write.change.is_owner_unknown:
             fields["is_owner_unknown"] = True
         if concern := consequences.concern:

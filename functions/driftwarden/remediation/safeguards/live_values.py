@@ -40,6 +40,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 
 _CUSTOMER_POLICY: Final = re.compile(r"arn:[^:]+:iam::\d{12}:policy/")
 _DENIES: Final = Safeguard(
+    "denial",
     "the revert removes a block on access",
     SeverityLevel.HIGH,
     "blocked access is possible again",
@@ -47,11 +48,13 @@ _DENIES: Final = Safeguard(
     restates=("A-BOUND", "A-DENY", "P-PAB", "P-WAF-RULE"),
 )
 _REPLACES: Final = Safeguard(
+    "replacement",
     "the live value may replace a declared resource that is missing",
     SeverityLevel.HIGH,
     "the stack may be left with neither it nor the declared resource",
 )
 _HAS_TOOL_MARKER: Final = Safeguard(
+    "toolMarker",
     "the live value is marked as another tool's",
     SeverityLevel.MEDIUM,
     "if another tool added the value, that tool may fail or add it again",
@@ -104,7 +107,9 @@ class LiveValueChecker:
         after = replace_element(resource_type, live, difference.path, difference.expected)
         warning = select_case(prop.warn, after.get(name, ABSENT), live.get(name, ABSENT))
         if warning and warning.safeguard:
-            yield Safeguard(warning.safeguard, SeverityLevel.HIGH, warning.text, warning.reopens_access)
+            yield Safeguard(
+                "typeWarning", warning.safeguard, SeverityLevel.HIGH, warning.text, warning.reopens_access
+            )
 
     def _check_added_child(self, difference: Difference) -> Iterator[Safeguard]:
         """Yield the safeguards against deleting an added child, such as a subscription."""
@@ -119,7 +124,7 @@ class LiveValueChecker:
             return  # The text says why such a child is never deleted.
         if not collection.removal.allows_bulk_revert:
             reason = "the live value may carry traffic or cannot be recreated identically"
-            yield Safeguard(reason, SeverityLevel.HIGH, collection.removal.warning)
+            yield Safeguard("child", reason, SeverityLevel.HIGH, collection.removal.warning)
 
     def _has_missing_child(self, read: ChildReadContext, collection: ChildCollection) -> bool:
         """Return whether AWS lacks a child that this stack or another one declares."""
@@ -218,7 +223,8 @@ class LiveValueChecker:
         except (BotoCoreError, ClientError):
             # The error names the caller, so it would differ between the planner's and the executor's plan.
             reason = "the revert may remove a block on access; iam:GetPolicy or iam:GetPolicyVersion failed"
-            yield Safeguard(reason, SeverityLevel.MEDIUM, "any denial in the policy no longer applies")
+            consequence = "any denial in the policy no longer applies"
+            yield Safeguard("unreadPolicy", reason, SeverityLevel.MEDIUM, consequence)
         else:
             if list_denials(document):
                 yield _DENIES

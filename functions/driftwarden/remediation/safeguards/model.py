@@ -12,6 +12,7 @@ class Safeguard:
     """A reason for caution about reverting one value.
 
     Attributes:
+        kind: A stable name, which plans store. A new kind voids an approval, but new wording does not.
         reason: Why the value is left out of a bulk revert. If empty, the plan only notes the consequence.
         level: The severity of the consequence.
         consequence: What may happen if the value is reverted.
@@ -19,6 +20,7 @@ class Safeguard:
         restates: Ids of the severity rules that say the same as `consequence`.
     """
 
+    kind: str
     reason: str
     level: SeverityLevel
     consequence: str

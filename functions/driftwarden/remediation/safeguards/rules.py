@@ -36,16 +36,19 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 
 _LEFT_TO_TOOL_ROLE: Final = Safeguard(
+    "toolRole",
     "an ignore rule leaves this path to a tool's role",
     SeverityLevel.MEDIUM,
     "the deployed value is restored, which may be older than the tool's last one",
 )
 _UNKNOWN_OWNER: Final = Safeguard(
+    "unknownOwner",
     "ownership could not be checked",
     SeverityLevel.MEDIUM,
     "ownership could not be checked, so another stack may declare the value and stop working",
 )
 _ACCEPTED: Final = Safeguard(
+    "accepted",
     "another value was accepted",
     SeverityLevel.MEDIUM,
     "the deployed value is restored, so the accepted change is undone too",
@@ -53,17 +56,20 @@ _ACCEPTED: Final = Safeguard(
 
 
 RESTORES_GRANT: Final = Safeguard(
+    "grant",
     "the revert restores a grant whose deletion may have been incident response",
     SeverityLevel.HIGH,
     "the access that it grants is possible again",
     reopens_access=True,
 )
 _INITIAL: Final = Safeguard(
+    "initialValue",
     "no snapshot has the earlier value",
     SeverityLevel.MEDIUM,
     "AWS's initial value is written, which may not be the value from before the change",
 )
 _LOSSY_TEXT: Final = Safeguard(
+    "lossyText",
     "its `?` may stand for a non-ASCII character that CloudFormation does not return",
     SeverityLevel.MEDIUM,
     "a `?` is written where your template may have a non-ASCII character",
@@ -99,17 +105,27 @@ class SafeguardFinder:
         """Return the safeguards against a write, with those against its dependent changes."""
         found = [safeguard for change in write.changes for safeguard in self._list_for_value(change)]
         if note := self._custom_resources.describe(self._result.record):
-            found.append(
-                Safeguard(note, SeverityLevel.HIGH, f"{note}, so a part of the deploy may be undone")
-            )
+            consequence = f"{note}, so a part of the deploy may be undone"
+            found.append(Safeguard("customResource", note, SeverityLevel.HIGH, consequence))
         if write.change.kind is Kind.UNDECLARED:
             found += (
-                Safeguard("the revert loses data", SeverityLevel.HIGH, text)
+                Safeguard("dataLoss", "the revert loses data", SeverityLevel.HIGH, text)
                 for text in list_data_losses(write.record, write.after, write.live)
             )
         if is_initial(write.change):
             found.append(_build_initial_safeguard(write.change))
         return found
+
+    def list_kinds(self, write: ItemWrite) -> tuple[str, ...]:
+        """Return the sorted kinds of a write's safeguards, including those that `find` ranks below another.
+
+        Those apply already, so they must not look new once the other one has ended.
+        """
+        found = [item for item in self.list_all(write) if not item.is_note]
+        for change in write.changes:
+            if change.path:
+                found += self._live_values.iter_safeguards(change)
+        return tuple(sorted({item.kind for item in found}))
 
     def _list_for_value(self, difference: Difference) -> list[Safeguard]:
         """Return the result of `find`, and the safeguards against writing `difference.expected`."""

@@ -76,7 +76,12 @@ STEP = build_step()
         "reopens access": (STEP, build_change(reopensAccess=True), RISK),
         "restarts": (STEP, build_change(restarts=True), RISK),
         "another mark": (build_change(restarts=True), build_change(reopensAccess=True), RISK),
-        "safeguard": (STEP, build_change(safeguard="it denies access"), RISK),
+        "safeguard": (STEP, build_change(safeguardKinds=["replacement"]), RISK),
+        "further safeguard": (
+            build_change(safeguardKinds=["accepted"]),
+            build_change(safeguardKinds=["accepted", "replacement"]),
+            RISK,
+        ),
         "unknown owner": (STEP, build_change(isOwnerUnknown=True), RISK),
         "removal is refused": (
             build_removal(),
@@ -107,17 +112,23 @@ def test_approval_is_void(approved: PlanEntry, fresh: PlanEntry, reason: str) ->
         ),
         "wording of the resource": (STEP, build_step(warnings=["messages are lost"], leftAlone=["Scope"])),
         "wording of an item": (STEP, build_change(reason="r", summary="s", warnings=["w"], severity="high")),
-        "wording of a safeguard": (build_change(safeguard="one"), build_change(safeguard="another")),
+        "wording of a safeguard": (
+            build_change(safeguard="one", safeguardKinds=["accepted"]),
+            build_change(safeguard="another", safeguardKinds=["accepted"]),
+        ),
         "wording of a dependent change": (
             build_change(dependents=[DEPENDENT]),
             build_change(dependents=[DEPENDENT | {"reason": "SQS requires it"}]),
         ),
         "wording of a removal": (build_removal(), build_removal(how="TagQueue")),
         "order of the items": (build_step(OTHER), build_step(changes=[OTHER, make_change()])),
-        "guards ended": (build_change(restarts=True, safeguard="one", isOwnerUnknown=True), STEP),
+        "guards ended": (build_change(restarts=True, safeguardKinds=["accepted"], isOwnerUnknown=True), STEP),
         "stored plan has no hash of a masked value": (build_masked(""), build_masked("a")),
         "stored plan has no fingerprint": (build_change(to="***"), build_change(to="*** (#77aa)")),
-        "plan of an earlier release": (build_step(driftHashes=[]), build_change(writtenHash="a")),
+        "plan of an earlier release": (
+            build_step(driftHashes=[]),
+            build_change(writtenHash="a", safeguardKinds=["accepted"]),
+        ),
     },
 )
 def test_approval_stays_valid(approved: PlanEntry, fresh: PlanEntry) -> None:

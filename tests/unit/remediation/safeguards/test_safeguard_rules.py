@@ -184,6 +184,7 @@ class TestAttachedPolicy:
         _, responses = requests
         responses.update({"GetPolicy": {"Policy": {"DefaultVersionId": "v3"}}, operation: error})
         assert self.attach() == Safeguard(
+            "unreadPolicy",
             "the revert may remove a block on access; iam:GetPolicy or iam:GetPolicyVersion failed",
             SeverityLevel.MEDIUM,
             "any denial in the policy no longer applies",
