@@ -16,12 +16,13 @@ from driftwarden.compare.rules.elements import get_property, has_ordered_element
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_fields, iter_strings
 from driftwarden.findings.model.author import AuthorQuery
-from driftwarden.resources.registry import find_parent_type
+from driftwarden.resources.registry import find_parent_type, locate_in_parent
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import RequestBody, Write
 from driftwarden.scan.cloudtrail.attribution.events import is_service_write
 from driftwarden.scan.cloudtrail.attribution.operations import TrailRecord, get_field, get_operation_name
 from driftwarden.scan.cloudtrail.attribution.queries import (
+    hash_key_parts,
     hash_names,
     hash_policy_terms,
     hash_scalars,
@@ -86,6 +87,8 @@ def find_effect(
 
     declaration = get_declaration_or_empty(resource.resource_type)
     if not path:
+        if _removes_element(trail_record, resource):
+            return Effect.SAME_VALUE
         return _rate_deletion(get_operation_name(trail_record), declaration)
     if trail_record.get("eventSource") == CLOUD_CONTROL:
         return Effect.UNREADABLE
@@ -100,6 +103,22 @@ def may_write(event_name: str, resource_type: str, path: PropertyPath) -> bool:
         return _rate_deletion(operation, declaration) is not Effect.UNRELATED
     written_properties = find_written_properties(declaration, operation)
     return not written_properties or path[0] in written_properties
+
+
+def _removes_element(trail_record: TrailRecord, resource: ResourceState) -> bool:
+    """Return whether a request removes exactly this resource from its parent's list.
+
+    The physical id of a security group rule lacks its peer, so it also matches the other rules for its ports.
+    """
+    element = locate_in_parent(resource.resource_type, resource.properties)
+    operation = get_operation_name(trail_record)
+    if not (element and _REMOVAL.fullmatch(operation) and operation.endswith(str(element.path[0]))):
+        return False
+    request = trail_record["requestParameters"]
+    ids = (resource.physical_id, resource.source_id, resource.attributes.get("Id"))
+    if any(text and text in ids for text in iter_strings(request)):
+        return True
+    return hash_names(request).issuperset(hash_key_parts(element.path, resource.properties))
 
 
 def _rate_deletion(operation: str, declaration: ResourceType) -> Effect:

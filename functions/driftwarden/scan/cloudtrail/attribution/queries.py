@@ -42,7 +42,7 @@ def build_query(
     if live is None or has_masked(live):
         return query
     element = expected if live is ABSENT else live
-    query = replace(query, key_parts=_hash_key_parts(path, element))
+    query = replace(query, key_parts=hash_key_parts(path, element))
     live = unwrap_pair(live)
     if expected is not None and not has_masked(expected):
         query = _add_terms(query, path, live, unwrap_pair(expected))
@@ -57,7 +57,7 @@ def build_query(
     return replace(query, scalar_hashes=tuple(sorted(hashes)), is_scalar=is_scalar(live))
 
 
-def _hash_key_parts(path: PropertyPath, element: Any) -> tuple[str, ...]:
+def hash_key_parts(path: PropertyPath, element: Any) -> tuple[str, ...]:
     """Return `AuthorQuery.key_parts`. A path ends with an element's key, such as `tcp:22:0.0.0.0/0`."""
     if not path[1:]:
         return ()

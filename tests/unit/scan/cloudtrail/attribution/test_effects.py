@@ -379,6 +379,34 @@ def test_deletion(kind: str, operation: str, effect: Effect) -> None:
     assert may_write(operation, f"AWS::{kind}", ()) is (effect is not UNRELATED)
 
 
+REVOKE = "RevokeSecurityGroupIngress"
+
+
+@table(
+    "operation, parameters, effect",
+    {
+        "its peer": (REVOKE, open_port(22), SAME),
+        "its id": (REVOKE, {"securityGroupRuleIds": {"items": [{"securityGroupRuleId": "sgr-01"}]}}, SAME),
+        "another peer": (REVOKE, json.loads(json.dumps(open_port(22)).replace("0.0/0", "0.0/8")), POSSIBLE),
+        "other direction": ("RevokeSecurityGroupEgress", open_port(22), POSSIBLE),
+        "addition": (OPEN, open_port(22), UNRELATED),
+    },
+)
+def test_deletion_of_a_separate_rule(operation: str, parameters: dict[str, Any], effect: Effect) -> None:
+    rule = {"GroupId": "sg-01", "IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
+    resource = ResourceState(
+        logical_id="Ssh",
+        resource_type="AWS::EC2::SecurityGroupIngress",
+        physical_id="sg-01|6|22|22",
+        source_id="sgr-01",
+        properties=rule,
+    )
+    request = {"groupId": "sg-01", **parameters}
+    record = {"eventSource": "ec2.amazonaws.com", "eventName": operation, "requestParameters": request}
+    query = build_query((), ABSENT, ABSENT, after=None, seen_at=EPOCH)
+    assert find_effect(record, resource, (), query) is effect
+
+
 OMITTED = {"requestParameters": {"omitted": True}}
 
 
