@@ -13,7 +13,7 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.compare.severity.conditions import Comparison, list_conditions
+from driftwarden.compare.severity.conditions import MatchType, list_conditions
 from driftwarden.compare.severity.policies import Statement, extract_statements
 from driftwarden.compare.severity.unmanaged import SERVICE_ACCOUNT_TRUST
 from driftwarden.core.difference import Difference
@@ -77,7 +77,7 @@ def _trusts_one_service_account(statement: Statement, account: str | None) -> bo
     key = f"{provider['issuer']}:sub".lower()  # As in the canonical form of a policy.
     return any(
         (item.key, item.is_negated, item.passes_without_key) == (key, False, False)
-        and item.comparison in (Comparison.EXACT, Comparison.PATTERN)
+        and item.match_type in (MatchType.EXACT, MatchType.PATTERN)
         and len(item.values) == 1
         and all(map(_SERVICE_ACCOUNT.fullmatch, item.values))
         for item in list_conditions(statement)

@@ -18,7 +18,7 @@ from driftwarden.compare.severity.patterns import ARN_SEPARATORS, are_disjoint, 
 from driftwarden.compare.severity.values import are_narrow_ranges, parse_network, to_list
 
 
-class Comparison(Enum):
+class MatchType(Enum):
     """How an operator compares a request's value with those of the condition."""
 
     EXACT = auto()
@@ -34,20 +34,20 @@ class Comparison(Enum):
     UNKNOWN = auto()
 
 
-_TEXT: Final = frozenset({Comparison.EXACT, Comparison.IGNORE_CASE, Comparison.PATTERN, Comparison.ARN})
+_TEXT: Final = frozenset({MatchType.EXACT, MatchType.IGNORE_CASE, MatchType.PATTERN, MatchType.ARN})
 _RELATIONS: Final = ("Equals", "LessThan", "LessThanEquals", "GreaterThan", "GreaterThanEquals")
-_COMPARISONS: Final = {
-    "StringEquals": Comparison.EXACT,
-    "StringEqualsIgnoreCase": Comparison.IGNORE_CASE,
-    "StringLike": Comparison.PATTERN,
-    "ArnEquals": Comparison.ARN,  # It takes wildcards too.
-    "ArnLike": Comparison.ARN,
-    "IpAddress": Comparison.ADDRESS,
-    "Bool": Comparison.BOOL,
-    "BinaryEquals": Comparison.BINARY,
-    "Null": Comparison.NULL,
-    **{f"Numeric{relation}": Comparison.NUMBER for relation in _RELATIONS},
-    **{f"Date{relation}": Comparison.DATE for relation in _RELATIONS},
+_MATCH_TYPES: Final = {
+    "StringEquals": MatchType.EXACT,
+    "StringEqualsIgnoreCase": MatchType.IGNORE_CASE,
+    "StringLike": MatchType.PATTERN,
+    "ArnEquals": MatchType.ARN,  # It takes wildcards too.
+    "ArnLike": MatchType.ARN,
+    "IpAddress": MatchType.ADDRESS,
+    "Bool": MatchType.BOOL,
+    "BinaryEquals": MatchType.BINARY,
+    "Null": MatchType.NULL,
+    **{f"Numeric{relation}": MatchType.NUMBER for relation in _RELATIONS},
+    **{f"Date{relation}": MatchType.DATE for relation in _RELATIONS},
 }
 """By the operator's name without a set operator, `Not` and `IfExists`."""
 _OPERATOR: Final = re.compile(r"(?:(ForAllValues|ForAnyValue):)?(.*?)(IfExists)?$", re.DOTALL)
@@ -105,14 +105,14 @@ class Condition:
     passes_without_key: bool | None
 
     @property
-    def comparison(self) -> Comparison:
+    def match_type(self) -> MatchType:
         """How the values are compared."""
-        return _COMPARISONS.get(self.operator, Comparison.UNKNOWN)
+        return _MATCH_TYPES.get(self.operator, MatchType.UNKNOWN)
 
     @property
     def lists_texts(self) -> bool:
         """Whether a request's value must match one of the values as a text or a pattern."""
-        return self.comparison in _TEXT and not self.is_negated
+        return self.match_type in _TEXT and not self.is_negated
 
     @property
     def admits_only_fixed_callers(self) -> bool:
@@ -127,7 +127,7 @@ class Condition:
     def requires_true(self, key: str) -> bool:
         """Return whether only a request in which this key is `true` passes."""
         is_required = self.key == key and not self.is_negated and self.passes_without_key is False
-        return is_required and self.comparison is not Comparison.NULL and self.values == {"true"}
+        return is_required and self.match_type is not MatchType.NULL and self.values == {"true"}
 
     def implies(self, wide: Condition) -> bool:
         """Return whether each request that passes this condition passes `wide`. False when uncertain."""
@@ -135,9 +135,9 @@ class Condition:
             return False
         if self.passes_without_key not in (False, wide.passes_without_key) and not wide.passes_without_key:
             return False
-        if self.comparison is Comparison.NULL and "false" not in self.values:
+        if self.match_type is MatchType.NULL and "false" not in self.values:
             return True  # No request that has the key passes.
-        if wide.comparison is Comparison.NULL:
+        if wide.match_type is MatchType.NULL:
             return "false" in wide.values
         if self.set_operator != wide.set_operator:
             return False
@@ -151,9 +151,9 @@ class Condition:
         if not self.values:
             return False
         if self.key == _SOURCE_IP:
-            return self.comparison in {*_TEXT, Comparison.ADDRESS} and are_narrow_ranges(self.values)
+            return self.match_type in {*_TEXT, MatchType.ADDRESS} and are_narrow_ranges(self.values)
         pattern = _FIXED_VALUES.get(self.key)
-        if not pattern or self.comparison not in _TEXT:
+        if not pattern or self.match_type not in _TEXT:
             return False
         return all(re.fullmatch(pattern, value) for value in self.values)
 
@@ -168,9 +168,9 @@ class Condition:
 
     def _is_disjoint(self, other: Condition) -> bool:
         pairs = product(self.values, other.values)
-        if {self.comparison, other.comparison} <= _TEXT:
+        if {self.match_type, other.match_type} <= _TEXT:
             return all(are_disjoint(first.lower(), second.lower()) for first, second in pairs)
-        if self.comparison is other.comparison is Comparison.ADDRESS:
+        if self.match_type is other.match_type is MatchType.ADDRESS:
             networks = (map(parse_network, pair) for pair in pairs)
             return all(first and second and not first.overlaps(second) for first, second in networks)
         return False
@@ -217,7 +217,7 @@ def _parse_condition(name: str, key: str, values: frozenset[str]) -> Condition:
     passes: bool | None
     if is_plain_null:
         passes = "true" in values
-    elif operator == "Null" or operator not in _COMPARISONS:
+    elif operator == "Null" or operator not in _MATCH_TYPES:
         # With the values in its name, the condition equals only itself.
         operator, passes = f"{name} {sorted(values)}", None
     elif set_operator == "ForAnyValue":
@@ -240,14 +240,14 @@ def _is_single_valued(key: str) -> bool:
 
 def _includes_value(outer: Condition, wide: str, inner: Condition, narrow: str) -> bool:
     """Return whether one value of `outer` matches all that one value of `inner` matches."""
-    if {outer.comparison, inner.comparison} <= _TEXT:
-        return _includes_text(outer.comparison, wide, inner.comparison, narrow)
-    if outer.comparison is not inner.comparison:
+    if {outer.match_type, inner.match_type} <= _TEXT:
+        return _includes_text(outer.match_type, wide, inner.match_type, narrow)
+    if outer.match_type is not inner.match_type:
         return False
-    if outer.comparison is Comparison.ADDRESS:
+    if outer.match_type is MatchType.ADDRESS:
         block, part = parse_network(wide), parse_network(narrow)
         return bool(block and part and block.prefixlen <= part.prefixlen and part.network_address in block)
-    if outer.comparison in (Comparison.NUMBER, Comparison.DATE):
+    if outer.match_type in (MatchType.NUMBER, MatchType.DATE):
         try:
             (lowest, highest), (low, high) = _parse_range(outer, wide), _parse_range(inner, narrow)
         except ValueError:
@@ -256,21 +256,21 @@ def _includes_value(outer: Condition, wide: str, inner: Condition, narrow: str) 
     return False
 
 
-def _includes_text(outer: Comparison, wide: str, inner: Comparison, narrow: str) -> bool:
-    if outer is Comparison.PATTERN and wide == "*":
+def _includes_text(outer: MatchType, wide: str, inner: MatchType, narrow: str) -> bool:
+    if outer is MatchType.PATTERN and wide == "*":
         return True
-    if inner is Comparison.ARN and narrow.count(":") < ARN_SEPARATORS:
+    if inner is MatchType.ARN and narrow.count(":") < ARN_SEPARATORS:
         return outer is inner and wide in (narrow, "*")  # AWS does not say what such a value matches.
-    has_wildcards = inner in (Comparison.PATTERN, Comparison.ARN) and ("*" in narrow or "?" in narrow)
-    if outer is Comparison.IGNORE_CASE:
+    has_wildcards = inner in (MatchType.PATTERN, MatchType.ARN) and ("*" in narrow or "?" in narrow)
+    if outer is MatchType.IGNORE_CASE:
         return not has_wildcards and wide.lower() == narrow.lower()
-    if inner is Comparison.IGNORE_CASE:
+    if inner is MatchType.IGNORE_CASE:
         return False
-    if outer is Comparison.EXACT:
+    if outer is MatchType.EXACT:
         return not has_wildcards and wide == narrow
-    if outer is Comparison.PATTERN:
+    if outer is MatchType.PATTERN:
         return includes_pattern(wide, narrow)
-    return _includes_arn(wide, narrow, is_split=inner is Comparison.ARN)
+    return _includes_arn(wide, narrow, is_split=inner is MatchType.ARN)
 
 
 def _includes_arn(wide: str, narrow: str, *, is_split: bool) -> bool:
@@ -285,7 +285,7 @@ def _includes_arn(wide: str, narrow: str, *, is_split: bool) -> bool:
 
 def _parse_range(condition: Condition, value: str) -> tuple[tuple[float, int], tuple[float, int]]:
     """Return the lowest and the highest value that match. `(5, -1)` is just below 5. Raises ValueError."""
-    if condition.comparison is Comparison.DATE and not value.isdecimal():
+    if condition.match_type is MatchType.DATE and not value.isdecimal():
         time = datetime.fromisoformat(value)
         number = time.replace(tzinfo=time.tzinfo or UTC).timestamp()
     else:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.compare.severity.conditions import Comparison, Condition, list_conditions
+from driftwarden.compare.severity.conditions import Condition, MatchType, list_conditions
 from driftwarden.compare.severity.policies import Statement, get_principals, is_allow
 from driftwarden.compare.severity.policy_scope import covers_conditions
 
@@ -61,7 +61,7 @@ def _denies_strangers(condition: Condition, expected: list[Condition]) -> bool:
     if not condition.passes_without_key:
         return False  # An anonymous or direct request lacks most keys.
     if condition.key == "aws:principalisawsservice":
-        return condition.comparison is Comparison.BOOL and condition.values == {"false"}
+        return condition.match_type is MatchType.BOOL and condition.values == {"false"}
     if condition.key == "aws:calledvia":
         # A direct request lacks this key, so it is denied whichever services are listed.
         return condition.is_negated and any(item.key == condition.key for item in expected)

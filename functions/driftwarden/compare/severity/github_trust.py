@@ -12,7 +12,7 @@ from dataclasses import replace
 from enum import Enum, auto
 from typing import Final
 
-from driftwarden.compare.severity.conditions import Comparison, Condition, list_conditions
+from driftwarden.compare.severity.conditions import Condition, MatchType, list_conditions
 from driftwarden.compare.severity.patterns import includes_pattern, is_literal
 from driftwarden.compare.severity.policies import Statement, get_principals, is_allow
 from driftwarden.compare.severity.policy_scope import covers_conditions, find_uncovered
@@ -72,7 +72,7 @@ def iter_github_growth(recorded: Sequence[Statement], grant: Statement) -> Itera
             yield GitHubGrowth.NAMED_BRANCH
         elif not is_open or is_masked(value):
             yield GitHubGrowth.OTHER
-        elif subject.comparison is Comparison.PATTERN and _EVERY_REPOSITORY.fullmatch(value):
+        elif subject.match_type is MatchType.PATTERN and _EVERY_REPOSITORY.fullmatch(value):
             yield GitHubGrowth.EVERY_REPOSITORY
         elif _has_other_owner(trusted, key, value):
             yield GitHubGrowth.OTHER_OWNER
@@ -122,7 +122,7 @@ def _is_branch_of(subject: Condition, value: str) -> bool:
         return False
     # Under an exact operator, a value with a wildcard admits nobody.
     patterns = (
-        item for item in subject.values if subject.comparison is Comparison.PATTERN or is_literal(item)
+        item for item in subject.values if subject.match_type is MatchType.PATTERN or is_literal(item)
     )
     matches = filter(None, map(_SUBJECT.fullmatch, patterns))
     return any(includes_pattern(match["repository"], branch["repository"]) for match in matches)

@@ -25,8 +25,8 @@ from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.plan.links import find_linked_resources
 from driftwarden.remediation.plan.partners import (
     CompletedRequest,
-    Exclusion,
     Partner,
+    PartnerExclusion,
     list_coupled,
     list_unguarded_put_backs,
 )
@@ -62,7 +62,7 @@ def add_scope_warnings(plan: PlanContent, request: CompletedRequest, scan: Stack
     blocking = {
         p.finding.id: p.finding
         for p in request.partners
-        if p.exclusion is Exclusion.REQUEST_REFUSED and not index.undoes(p.finding)
+        if p.exclusion is PartnerExclusion.REQUEST_REFUSED and not index.undoes(p.finding)
     }
     written = [finding for finding in request.findings if index.undoes(finding)]
     resources = {finding.logical_id for finding in written}
@@ -154,7 +154,7 @@ def _warn_of_partners(
     overwritten = [p for p in partners if index.overwrites(p.finding)]
     for reason, members in group_by(overwritten, lambda p: p.reason).items():
         findings = [partner.finding for partner in members]
-        if members[0].exclusion in (None, Exclusion.NOT_WRITABLE):
+        if members[0].exclusion in (None, PartnerExclusion.NOT_WRITABLE):
             drifted = [finding for finding in findings if not index.undoes(finding)]
             warnings += _warn(_CHANGES_TOO, drifted)
         else:
@@ -252,7 +252,9 @@ def add_unplanned_findings(plan: PlanContent, scan: StackScanDetails) -> PlanCon
 def _list_unplanned_partners(scan: StackScanDetails, index: PlanIndex) -> list[Partner]:
     staying = [finding for finding in scan.report.findings if _stays_open(finding, index)]
     partners = {
-        other.id: Partner(finding=other, requested=written, is_coupled=True, exclusion=Exclusion.LEFT_OUT)
+        other.id: Partner(
+            finding=other, requested=written, is_coupled=True, exclusion=PartnerExclusion.LEFT_OUT
+        )
         for written in filter(index.find_item, scan.report.findings)
         for other in list_coupled(written, staying, scan)
     }

@@ -48,7 +48,7 @@ HistoryLoader: TypeAlias = Callable[[], FindingHistory]
 """Returns a stack's history. Scanners write it, so it can only exclude. Raises PublishError if unusable."""
 
 
-class Exclusion(StrEnum):
+class PartnerExclusion(StrEnum):
     """Why a partner does not join. Each value is a clause that follows "because"."""
 
     ACCEPTED = "it is accepted"
@@ -68,8 +68,8 @@ class Exclusion(StrEnum):
 
 
 _SUPPRESSION_EXCLUSIONS: Final = {
-    SuppressionKind.ACCEPTANCE: Exclusion.ACCEPTED,
-    SuppressionKind.RULE: Exclusion.IGNORED,
+    SuppressionKind.ACCEPTANCE: PartnerExclusion.ACCEPTED,
+    SuppressionKind.RULE: PartnerExclusion.IGNORED,
 }
 
 
@@ -88,7 +88,7 @@ class Partner:
     requested: Finding
     is_coupled: bool
     is_widened: bool = False
-    exclusion: Exclusion | None = None
+    exclusion: PartnerExclusion | None = None
     guard: str = ""
 
     @property
@@ -96,7 +96,7 @@ class Partner:
         """Why it is not written, as a clause that follows "because"."""
         if self.guard:
             return f"{self.exclusion} ({self.guard})"
-        return str(self.exclusion or Exclusion.NOT_WRITABLE)
+        return str(self.exclusion or PartnerExclusion.NOT_WRITABLE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -184,7 +184,9 @@ def guard_separate_put_backs(
     return plan.add_safeguards(safeguards)
 
 
-def _exclude(partners: Sequence[Partner], check: Callable[[Partner], Exclusion | None]) -> list[Partner]:
+def _exclude(
+    partners: Sequence[Partner], check: Callable[[Partner], PartnerExclusion | None]
+) -> list[Partner]:
     return [replace(partner, exclusion=partner.exclusion or check(partner)) for partner in partners]
 
 
@@ -192,7 +194,7 @@ def _exclude_by_history(partners: Sequence[Partner], load_history: HistoryLoader
     try:
         history = load_history()
     except PublishError:
-        return _exclude(partners, lambda _: Exclusion.UNUSABLE_HISTORY)
+        return _exclude(partners, lambda _: PartnerExclusion.UNUSABLE_HISTORY)
     # A suppressed finding is here because its acceptance or rule can end before the next scan.
     tracked = {history.get_id(finding): finding for finding in (*history.suppressed, *history.open_findings)}
     return _exclude(partners, lambda partner: _check_history(partner, tracked))
@@ -273,32 +275,32 @@ def _is_removed(finding: Finding) -> bool:
     return finding.live in (ABSENT, [])
 
 
-def _check_finding(partner: Partner, scan: StackScanDetails) -> Exclusion | None:
+def _check_finding(partner: Partner, scan: StackScanDetails) -> PartnerExclusion | None:
     finding = partner.finding
     if finding.suppression:
-        return _SUPPRESSION_EXCLUSIONS.get(finding.suppression.kind, Exclusion.DEPLOYED)
+        return _SUPPRESSION_EXCLUSIONS.get(finding.suppression.kind, PartnerExclusion.DEPLOYED)
     if scan.state.acceptances_error:
-        return Exclusion.UNKNOWN_ACCEPTANCES
+        return PartnerExclusion.UNKNOWN_ACCEPTANCES
     if partner.is_coupled:
         return None
     # A responder's detachment beside an intruder's attachment looks the same as a replacement.
     if finding.path[:1] == ("ManagedPolicyArns",):
-        return Exclusion.MANAGED_POLICY
+        return PartnerExclusion.MANAGED_POLICY
     if not _is_removed(finding):
-        return Exclusion.NOT_REMOVED
+        return PartnerExclusion.NOT_REMOVED
     return None
 
 
-def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> Exclusion | None:
+def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> PartnerExclusion | None:
     """Exclude a partner unless one known author wrote both values, or one scan found both."""
     own = tracked.get(partner.finding.id)
     requested = tracked.get(partner.requested.id)
     if own is None and requested is None:
         return None  # The planner's own scan is the first to find both.
     if own is None or not has_redacted_value(own.live_hash, partner.finding):
-        return Exclusion.FOUND_APART
+        return PartnerExclusion.FOUND_APART
     if requested is None or not has_redacted_value(requested.live_hash, partner.requested):
-        return Exclusion.FOUND_APART
+        return PartnerExclusion.FOUND_APART
 
     first = own.attribution.author
     second = requested.attribution.author
@@ -306,7 +308,7 @@ def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> E
         # An earlier writer counts where no write is known to have set the value.
         writers = (*(first.writers or first.identities), *(second.writers or second.identities))
         if len({writer.key for writer in writers}) > 1:
-            return Exclusion.OTHER_AUTHOR
+            return PartnerExclusion.OTHER_AUTHOR
         if _is_known(first) and _is_known(second):
             return None
     return _check_times(own, requested)
@@ -317,14 +319,14 @@ def _is_known(author: Author) -> bool:
     return not author.has_gaps and any(writer.certainty != "resource only" for writer in author.writers)
 
 
-def _check_times(own: TrackedFinding, requested: TrackedFinding) -> Exclusion | None:
+def _check_times(own: TrackedFinding, requested: TrackedFinding) -> PartnerExclusion | None:
     # The partner's value can be as new as the requested one, and continue an older edit.
     is_older = own.timeline.first_seen < requested.timeline.first_seen
     if is_older or own.timeline.found_at != requested.timeline.found_at:
-        return Exclusion.FOUND_APART
+        return PartnerExclusion.FOUND_APART
     # A first scan finds all old drift at once. A partial one does not set `is_initial`.
     if own.timeline.is_initial or own.attribution.edited_after is None:
-        return Exclusion.FIRST_SCAN
+        return PartnerExclusion.FIRST_SCAN
     return None
 
 
@@ -354,13 +356,13 @@ def _check_write(partner: Partner, trial: PlanIndex) -> Partner:
         return partner
     item = trial.find_item(partner.finding)
     if item is None:
-        return replace(partner, exclusion=Exclusion.NOT_WRITABLE)
+        return replace(partner, exclusion=PartnerExclusion.NOT_WRITABLE)
     if not trial.undoes(partner.requested):
-        return replace(partner, exclusion=Exclusion.REQUEST_REFUSED)
-    if partner.is_widened and item.safeguard == RESTORES_GRANT.reason:
+        return replace(partner, exclusion=PartnerExclusion.REQUEST_REFUSED)
+    if partner.is_widened and item.safeguard_kinds == (RESTORES_GRANT.kind,):
         return partner
     guard = item.safeguard or item.concern
     is_only_unknown = item.concern_kind is ConcernKind.UNKNOWN and not item.safeguard
     if not guard or (partner.is_coupled and is_only_unknown):
         return partner
-    return replace(partner, exclusion=Exclusion.GUARDED, guard=guard)
+    return replace(partner, exclusion=PartnerExclusion.GUARDED, guard=guard)

@@ -25,7 +25,7 @@ from driftwarden.remediation.plan.coverage import (
 )
 from driftwarden.remediation.plan.partners import (
     CompletedRequest,
-    Exclusion,
+    PartnerExclusion,
     complete_request,
     guard_separate_put_backs,
 )
@@ -39,7 +39,7 @@ from tests.support.tables import table
 PORT = {"IpProtocol": "tcp", "FromPort": 5432, "ToPort": 5432}
 OWN, EVERYONE = "10.0.0.0/16", "0.0.0.0/0"
 POLICY = "arn:aws:iam::aws:policy/"
-OTHER_AUTHOR, FOUND_APART = Exclusion.OTHER_AUTHOR, Exclusion.FOUND_APART
+OTHER_AUTHOR, FOUND_APART = PartnerExclusion.OTHER_AUTHOR, PartnerExclusion.FOUND_APART
 WRAPPER = "AWS_LAMBDA_EXEC_WRAPPER"
 LAYER = "arn:aws:lambda:us-east-1:123456789012:layer:tracing:1"
 
@@ -149,8 +149,12 @@ EVE = make_author("eve")
             {"author": EVE},
             FOUND_APART,
         ),
-        "first scan": ({"is_initial": True}, {"is_initial": True}, Exclusion.FIRST_SCAN),
-        "first scan was partial": ({"edited_after": None}, {"edited_after": None}, Exclusion.FIRST_SCAN),
+        "first scan": ({"is_initial": True}, {"is_initial": True}, PartnerExclusion.FIRST_SCAN),
+        "first scan was partial": (
+            {"edited_after": None},
+            {"edited_after": None},
+            PartnerExclusion.FIRST_SCAN,
+        ),
         "first scan with one author": (
             {"is_initial": True, "author": EVE},
             {"is_initial": True, "author": EVE},

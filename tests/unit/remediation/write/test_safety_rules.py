@@ -164,6 +164,9 @@ UNSAFE: Final = (
     ),
     UnsafeUpdate("SSM::Parameter", "SecureString", {"Description": "d"}, {"Type": "SecureString"}),
     UnsafeUpdate(
+        "StepFunctions::StateMachine", "not be decrypted", {"TracingConfiguration": {"Enabled": True}}
+    ),
+    UnsafeUpdate(
         "SecretsManager::Secret",
         "KMS key",
         {"ReplicaRegions": [{"Region": "r", "KmsKeyId": "a"}]},
