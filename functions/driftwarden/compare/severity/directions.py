@@ -41,6 +41,16 @@ def is_other_cluster_log(leaf: LeafChange, _declared: Properties) -> bool:
     return leaf.path[0] == "Logging" and leaf.before != "audit" and not is_masked(leaf.before)
 
 
+def is_website_detail(leaf: LeafChange, _declared: Properties) -> bool:
+    """Match an error document or a routing rule. Neither turns on a bucket's website."""
+    return leaf.path[1:2] in (("ErrorDocument",), ("RoutingRules",))
+
+
+def is_trail_topic(leaf: LeafChange, _declared: Properties) -> bool:
+    """Match the topic that a trail notifies of new log files. The logs stay where they are."""
+    return leaf.path[0] == "SnsTopicName"
+
+
 def raises_number(leaf: LeafChange, _declared: Properties) -> bool:
     """Match a higher count or a longer period."""
     return triggers.increases(leaf.before, leaf.after)

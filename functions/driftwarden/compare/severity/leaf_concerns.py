@@ -33,6 +33,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Severity, SeverityLevel
 
 _METADATA_RULE: Final = "C-TEXT"
 _GROUP_MEMBERSHIP_RULE: Final = "A-GROUP"
+_NETWORK_RULE: Final = "B-VPC"
 _OFF_RULES: Final = ("B-SCHED", "E-KMS-OFF", "G-OFF")
 """Ids of the rules that match when a resource is switched off."""
 _SIGN_IN_ISSUERS: Final = (("AuthenticateOidcConfig", "Issuer"), ("JwtValidationConfig", "Issuer"))
@@ -154,7 +155,11 @@ def _check_undirected(write: LeafChange, severities: Sequence[Severity]) -> Conc
     access = next((item for item in severities if ACCESS_RULE.match(item.rule)), None)
     if access is None:
         return UNKNOWN_EFFECT
-    if is_unset(write.after):  # The rule's text is about another value.
+    is_element = write.path[-1] == "*"
+    if access.rule == _NETWORK_RULE and is_element and is_unset(write.after) and not write.is_cleared:
+        return SUSPECTED  # One security group or subnet fewer admits nobody new.
+    is_first_value = is_unset(write.before) and not is_element
+    if is_first_value or is_unset(write.after):  # The rule's text is about another value.
         return SUSPECTED._replace(mark=Mark.REOPENS_ACCESS, rules=(access.rule,))
     return build_concern(access)
 

@@ -9,6 +9,7 @@ import pytest
 from driftwarden.compare.severity.concerns import ConcernKind
 from driftwarden.core.model import SeverityLevel
 from driftwarden.remediation.plan.risks import list_plan_warnings
+from driftwarden.reports.sentence import summarize_finding
 from tests.support.reverts.offline import Case, plan_findings, scan_case
 from tests.support.tables import table
 
@@ -16,9 +17,11 @@ pytestmark = pytest.mark.usefixtures("requests", "skip_writers")
 
 ASK_AUTHOR = "the edit may be deliberate, for example to stop an attack, so ask its author"
 LAYER = "arn:aws:lambda:eu-west-1:111122223333:layer:a:"
+ROLE = "arn:aws:iam::111122223333:role/"
 CLUSTER_LOGS = "Logging.ClusterLogging.EnabledTypes"
 STREAM = {"StreamViewType": "NEW_IMAGE"}
 FILTER = {"Filters": [{"Pattern": '{"body":{"kind":["order"]}}'}]}
+WEBSITE = {"IndexDocument": "index.html"}
 VPC = {"SubnetIds": ["subnet-0a1b"], "SecurityGroupIds": ["sg-0a1b"]}
 QUERY_LOG = {"CloudWatchLogsLogGroupArn": "arn:aws:logs:us-east-1:111122223333:log-group:dns"}
 
@@ -61,6 +64,10 @@ def build_strategy(weight: int) -> list[Any]:
         ),
         "removed group": (
             ("RDS::DBInstance", "VPCSecurityGroups", ["sg-0a1b"], ["sg-0a1b", "sg-0c2d"]),
+            "",
+        ),
+        "error page of a website": (
+            ("S3::Bucket", "WebsiteConfiguration", {**WEBSITE, "ErrorDocument": "e.html"}, WEBSITE),
             "REOPENS ACCESS",
         ),
         "count of zero": (("ECS::Service", "DesiredCount", 2, 0), "RESTARTS"),
@@ -204,3 +211,53 @@ def test_write_that_may_need_a_replacement_has_a_warning(case: Case, is_warned: 
     plan = plan_findings(scan_case(case))
     assert plan.list_items()
     assert any("need a replacement" in text for _, text in list_plan_warnings(plan)) is is_warned
+
+
+@table(
+    "case, warning, mark",
+    {
+        "first role": (
+            ("RDS::DBInstance", "MonitoringRoleArn", ROLE + "a", None),
+            ASK_AUTHOR,
+            "REOPENS ACCESS",
+        ),
+        "another role": (
+            ("RDS::DBInstance", "MonitoringRoleArn", ROLE + "a", ROLE + "b"),
+            "the resource has the permissions of another role",
+            "REOPENS ACCESS",
+        ),
+        "replaced group": (
+            ("RDS::DBInstance", "VPCSecurityGroups", ["sg-1", "sg-2"], ["sg-1", "sg-3"]),
+            "other subnets or security groups control network access",
+            "REOPENS ACCESS",
+        ),
+    },
+)
+def test_rule_for_another_value_is_true_of_the_write(case: Case, warning: str, mark: str) -> None:
+    ((_, item),) = plan_findings(scan_case(case, has_capture=True)).list_items()
+    assert (get_warning(case), item.mark or "") == (warning, mark)
+    assert item.concern
+
+
+@table(
+    "case, title",
+    {
+        "website": (
+            ("S3::Bucket", "WebsiteConfiguration", None, {**WEBSITE, "ErrorDocument": "e.html"}),
+            "static website hosting is enabled",
+        ),
+        "error page": (
+            ("S3::Bucket", "WebsiteConfiguration", WEBSITE, {**WEBSITE, "ErrorDocument": "e.html"}),
+            "WebsiteConfiguration.ErrorDocument was set to e.html",
+        ),
+        "bucket of a trail": (("CloudTrail::Trail", "S3BucketName", "a", "b"), "audit logs go elsewhere"),
+        "topic of a trail": (
+            ("CloudTrail::Trail", "SnsTopicName", "a", "b"),
+            "SnsTopicName changed from a to b",
+        ),
+    },
+)
+def test_title_of_a_rule_is_left_out_where_it_is_untrue(case: Case, title: str) -> None:
+    (finding,) = scan_case(case, has_capture=True).report.findings
+    assert summarize_finding(finding).startswith(title)
+    assert finding.severity.level is SeverityLevel.HIGH

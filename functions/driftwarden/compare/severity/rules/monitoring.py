@@ -61,6 +61,7 @@ RULES: Final = (
         when=triggers.undirected(triggers.is_changed, "any destination may be the wrong one"),
         level=SeverityLevel.HIGH,
         title="audit logs go elsewhere or use another key",
+        untrue_for=directions.is_trail_topic,
         controls="CloudTrail.2 CIS-3.5",
     ),
     BuiltinRule(

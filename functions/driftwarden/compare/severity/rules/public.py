@@ -42,6 +42,7 @@ RULES: Final = (
         when=triggers.becomes_set,
         level=SeverityLevel.HIGH,
         title="static website hosting is enabled",
+        untrue_for=directions.is_website_detail,
     ),
     BuiltinRule(
         id="P-S3-CORS",

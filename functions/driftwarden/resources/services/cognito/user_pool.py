@@ -164,7 +164,7 @@ USER_POOL = ParentType(
             default="OFF",
             write=MFA_WRITES,
             warn=RevertWarning(
-                "users sign in without a second factor", becomes("OFF", "OPTIONAL"), restates=("I-MFA",)
+                "users can sign in without a second factor", becomes("OFF", "OPTIONAL"), restates=("I-MFA",)
             ),
             evidence="Terraform's aws_cognito_user_pool: mfa_configuration",
         ),
