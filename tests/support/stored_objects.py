@@ -2,7 +2,8 @@
 
 `releases/{version}/{scenario}/{key}` has those that an upgrade must keep. Never edit them. For a release
 that was not published, they are only its acceptances, rules and watchlists. The snapshots of 0.9.0 have
-the key for the hash of its accepted masked value.
+the key for the hash of its accepted masked value. 0.11.0 has the reports bucket after a stack was edited
+(`history`) and while a revert waits for approval (`request`), and the planner's response (`executions`).
 """
 
 from __future__ import annotations
@@ -14,7 +15,8 @@ from typing import Any
 from driftwarden.core.versioned import ExtensibleModel
 
 DIRECTORY = Path(__file__).with_name("releases")
-RELEASES = sorted(path.name for path in DIRECTORY.glob("*"))
+RELEASES = sorted(path.parent.name for path in DIRECTORY.glob("*/rule"))
+"""The releases whose acceptances, rules and watchlists are stored."""
 UNKNOWN_FIELD = "fieldOfNextRelease"
 
 

@@ -2,6 +2,7 @@
 
 import json
 import re
+from datetime import timedelta
 from typing import Any
 
 import pytest
@@ -297,3 +298,23 @@ def test_drift_warns_that_it_cannot_use_a_history_that_is_too_old(stack: Watched
     assert f"{SNAPSHOT} is outdated" in output
     assert "findings of stack Shop (us-east-1) is outdated" in output
     assert "Its open findings are not checked" in output
+
+
+def test_history_of_0_11_keeps_its_titles_and_repeats_no_alert(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock.start()
+    clock.advance(timedelta(minutes=5))
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
+    stack = WatchedStack(monkeypatch)
+    stack.objects |= load_objects("0.11.0", "history")
+    stack.live |= {"Queue": 90, "Ssh": 1, "Admin": 1, "Function": 2}
+    titles = ("port 22 is open to the internet", "the code or runtime differs from the deployed one")
+
+    for command in ("status Shop", "explain Shop", "history Shop"):
+        output = invoke_cli_without_capsys(*command.split(), "--reports-bucket", "reports").out
+        assert all(title in output for title in titles), output
+    assert stack.scan() + stack.scan() == []
+    assert not stack.error
+
+    stack.live["Ssh"] = 0
+    (alert,) = stack.scan()
+    assert "has ended: port 22 is open to the internet (Group)" in alert["subject"]
