@@ -70,7 +70,7 @@ def find_gaps(
                     path=path, reason=reason, write_only=write_only, is_unsupported=not prop.never_read_back
                 )
         elif not _is_reported(path, differing) and not _is_implied_by_absence(record, prop, value):
-            gaps[path] = Gap(path=path, reason=NOT_RETURNED_REASON, write_only=False)
+            gaps[path] = Gap(path=path, reason=NOT_RETURNED_REASON, is_omitted=True)
     return tuple(gaps[path] for path in sorted(gaps, key=str))
 
 

@@ -193,6 +193,7 @@ class Gap:
         has_reference: Whether it is not fixable, and its reason names a reference that is not resolved.
         write_only: Whether AWS never returns the value, as with a password.
         is_unsupported: Whether the template declares a value that our reader does not know. Not stored.
+        is_omitted: Whether the response lacks a value that our reader knows. Not stored.
         acknowledged_by: The ignore rule that covers a fixable gap, `WITHHELD_BY`, or "".
         potential_severity: How severe an edit at this path could be. Lists of gaps are sorted by it.
     """
@@ -206,6 +207,7 @@ class Gap:
     has_reference: bool = field(default=False, compare=False)
     write_only: bool = field(default=False, compare=False)
     is_unsupported: bool = field(default=False, compare=False)
+    is_omitted: bool = field(default=False, compare=False)
     acknowledged_by: str = ""
     potential_severity: SeverityLevel = field(default=SeverityLevel.MEDIUM, compare=False)
 

@@ -173,6 +173,8 @@ class PlanExecutor:
         paths = [change.path_segments for change in remaining]
         is_partial = bool(paths) and not all(overlaps(item.path_segments, paths) for item in job.items)
         details = {"remaining": remaining, "is_partial": is_partial, "follow_ups": [*result.follow_ups]}
+        if result.has_new_id:
+            details["has_new_id"] = True
         self.audit_store.put_final_result(document.model_copy(update=details))
 
     def _build_result(self, job: RevertJob, status: RevertStatus, reason: str) -> ResourceRevertResult:

@@ -118,8 +118,7 @@ def _confirm_result(result: ResourceRevertResult, verification: Verification) ->
     if still_differs or name not in list_in_sync(verification):
         return result
     # The rescan refutes every reason except the warning about a new id.
-    warning = get_new_id_warning(result.type)
-    reason = warning if warning in result.reason else ""
+    reason = get_new_id_warning(result.type) if result.has_new_id else ""
     return result.model_copy(update={"status": RevertStatus.REVERTED, "reason": reason, "remaining": []})
 
 

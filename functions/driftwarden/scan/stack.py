@@ -42,7 +42,7 @@ from driftwarden.scan.resource.unread_secrets import (
 from driftwarden.scan.resource.unsettled import exclude_unsettled
 from driftwarden.scan.scanner_factory import create_scanners
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.deploys.failed_stacks import exclude_failure_effects, has_uncertain_values
+from driftwarden.scan.snapshots.deploys.failed_stacks import exclude_failure_effects
 from driftwarden.scan.snapshots.deploys.outdated_values import omit_outdated_values
 from driftwarden.secrets import LiveResolver, Redactor
 from driftwarden.state.lock import LockStatus
@@ -530,7 +530,7 @@ def _iter_unread(state: StackState) -> Iterable[ResourceScanResult]:
 def _is_unsettled(state: StackState, results: Sequence[ResourceScanResult], *, strict: bool) -> bool:
     """Return whether a stack is empty or not fully deployed, so that a clean scan proves nothing."""
     if operation := state.failed_operation:
-        return bool(operation.unrecorded) or any(map(has_uncertain_values, results))
+        return bool(operation.unrecorded) or any(result.has_uncertain_values for result in results)
     # `cdkd drift` exits 0 for a state without resources.
     is_empty = strict and not state.records and not state.unreadable
     return is_empty or not state.is_stable

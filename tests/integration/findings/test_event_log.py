@@ -146,6 +146,7 @@ def test_edit_that_returns_after_a_revert_starts_a_new_episode(stack: WatchedSta
     stack.revert("Queue", 30)
     scan_edits(stack, "Queue", 90)
     assert get_names(read_log(stack)) == ["opened", "ended", "opened"]
+    assert [event.get("isEndByRevert") for event in read_log(stack)] == [None, True, None]
 
 
 @pytest.mark.parametrize(

@@ -91,6 +91,8 @@ class Database:
         gate.execute(plan)
         gate.verify(plan)
         assert gate.notify(plan)["ending"] == "reverted"
+        results = gate.list_documents("results")
+        assert all((NEW_ID in item["reason"]) is item.get("hasNewId", False) for item in results)
         return " ".join(f"{request} {get_last_email(gate)[1]}".split())
 
 

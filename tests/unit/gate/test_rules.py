@@ -242,6 +242,15 @@ def test_stale_read_makes_a_revert_unconfirmed(status: str, stale_paths: list[st
     assert result.status == settled
 
 
+@pytest.mark.parametrize("has_new_id", [True, False])
+def test_confirmed_revert_keeps_only_the_warning_about_a_new_id(has_new_id: bool) -> None:
+    fields = {"type": "AWS::EC2::SecurityGroupIngress", "reason": "not read yet", "has_new_id": has_new_id}
+    unconfirmed = make_result("appliedNotConfirmed").model_copy(update=fields)
+    (result,), _ = reconcile_results([unconfirmed], make_verification())
+    assert result.status == "reverted"
+    assert result.reason.startswith("the restored rule has a new id") if has_new_id else not result.reason
+
+
 @table(
     "stored, ending",
     {

@@ -22,7 +22,7 @@ from driftwarden.findings.log.event import (
     FindingEvent,
 )
 from driftwarden.findings.log.objects import LogObject
-from driftwarden.findings.model.finding import COVERAGE_GAP_ID, END_REASONS, SCAN_FAILURE_ID, FindingState
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.reports.description import AUTHOR_PREFIXES, ResourceName, summarize_edit
 from driftwarden.reports.storage.keys import GATE_LOG
 
@@ -170,7 +170,7 @@ def sort_events(events_by_object: Mapping[LogObject, Sequence[FindingEvent]]) ->
     for log_object in sorted(events_by_object, key=lambda item: item.name):
         for event in events_by_object[log_object]:
             moment = (event.finding_id, event.occurred_at)
-            if is_end_by_revert(event):
+            if event.is_end_by_revert:
                 reverted.add(moment)
             rank = 0
             if log_object.prefix == GATE_LOG:
@@ -185,11 +185,6 @@ def sort_events(events_by_object: Mapping[LogObject, Sequence[FindingEvent]]) ->
         if path := paths.get(event.finding_id):
             events[index] = event.model_copy(update={"construct_path": path})
     return events
-
-
-def is_end_by_revert(event: FindingEvent) -> bool:
-    """Return whether a scanner logged that a revert ended the finding."""
-    return event.event is EventType.ENDED and event.reason == END_REASONS[FindingState.REVERTED]
 
 
 def describe_events(events: Iterable[FindingEvent]) -> list[EventEntry]:

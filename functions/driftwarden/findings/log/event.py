@@ -39,6 +39,8 @@ SELF_REPORTED: Final = " (self-reported)"
 """The gate appends this to each name that it did not get from CloudTrail."""
 ALREADY_RESTORED: Final = "alreadyRestored"
 """The reason of an approved change that needed no write."""
+_OLD_REVERT_REASON: Final = "a revert restored the expected value"
+"""Up to version 0.11.0, only this reason showed that a revert ended a finding."""
 
 
 class FindingEvent(VersionedModel, StackFieldsMixin):
@@ -60,6 +62,7 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
         execution: The ARN of the execution that submitted a decision. CloudTrail shows who started it.
         first_seen: When a scan found the edit.
         remains_live: The finding has ended, but its value may still be live.
+        is_end_by_revert: The event is `ended`, and a revert ended the finding.
         mark: The warning in the subject of the request, such as `REOPENS ACCESS`.
         report_key: Key of the report page that has the finding's values.
         audit_key: Key of the outcome of a revert request.
@@ -92,6 +95,7 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
     execution: str = ""
     first_seen: OptionalTime = None
     remains_live: bool = False
+    is_end_by_revert: bool = False
     mark: str = ""
     report_key: str = ""
     audit_key: str = ""
@@ -101,13 +105,14 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
         """Whether it says that the finding ended, or who ended it."""
         return self.event is EventType.ENDED or (self.event is EventType.ATTRIBUTED and bool(self.reason))
 
-    def complete_id(self) -> Self:
-        """Return the event with a complete finding id. The log is immutable, and old lines have short ids."""
-        if not is_short_id(self.finding_id):
-            return self
-        return self.model_copy(
-            update={"finding_id": compute_finding_id(self.stack_id, self.logical_id, self.path)}
-        )
+    def upgrade(self) -> Self:
+        """Return the event with the fields that a line of an earlier release lacks. The log is immutable."""
+        update: dict[str, object] = {}
+        if is_short_id(self.finding_id):
+            update["finding_id"] = compute_finding_id(self.stack_id, self.logical_id, self.path)
+        if self.event is EventType.ENDED and self.reason == _OLD_REVERT_REASON:
+            update["is_end_by_revert"] = True
+        return self.model_copy(update=update) if update else self
 
 
 def format_event(stack: StackId, **fields: object) -> str:

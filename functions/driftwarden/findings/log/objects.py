@@ -58,7 +58,7 @@ class LogObject:
                 log.warning("A line of %s %s. It is not shown.", self.key, error)
                 continue
             if event.stack_id == self.stack and (event.event in SCAN_EVENTS) == (self.prefix == SCAN_LOG):
-                yield event.complete_id()
+                yield event.upgrade()
             else:
                 log.warning("%s has an event of another stack or writer. It is not shown.", self.key)
 

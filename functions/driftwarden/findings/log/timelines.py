@@ -15,7 +15,6 @@ from typing import Final
 from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.log.description import is_end_by_revert
 from driftwarden.findings.log.event import SCAN_EVENTS, EventType, FindingEvent
 
 
@@ -84,7 +83,7 @@ class EditTimeline:
         return is_later_request or event.event in _LIVE_STATES
 
     def _end(self, event: FindingEvent) -> None:
-        if is_end_by_revert(event):
+        if event.is_end_by_revert:
             self._set_state(EditState.REVERTED, self.written or event)
         elif self.state is not EditState.REVERTED:
             self._set_state(EditState.ENDED, event)

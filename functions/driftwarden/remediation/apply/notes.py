@@ -72,4 +72,5 @@ def add_new_id_warning(result: RevertResult, scanned: ResourceScanResult) -> Rev
     """Return the result with a warning if the resource was put back under a new physical id."""
     if not result.status.is_applied or scanned.resource.outcome is not Outcome.DELETED:
         return result
-    return result.add_note(result.status, get_new_id_warning(result.resource_type))
+    warning = get_new_id_warning(result.resource_type)
+    return replace(result, has_new_id=bool(warning)).add_note(result.status, warning)

@@ -30,6 +30,7 @@ class RevertResult:
     `remaining` lists the values that still differ. If a deploy may have overlapped the revert, it is empty,
     and `unverified_paths` names the plan items among them. `follow_ups` are those of the applied plan items.
     `is_in_progress` means that AWS reported an update that had not finished.
+    `has_new_id` means that the resource was put back under another physical id.
     """
 
     logical_id: str
@@ -40,6 +41,7 @@ class RevertResult:
     unverified_paths: tuple[PrintedPath, ...] = ()
     follow_ups: tuple[str, ...] = ()
     is_in_progress: bool = False
+    has_new_id: bool = False
 
     def add_note(self, status: RevertStatus, text: str) -> Self:
         """Return the result with `text` added to its reason, and the worse of the two statuses."""

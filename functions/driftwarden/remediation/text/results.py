@@ -42,6 +42,7 @@ _REFUSAL_LABELS: Final = {
     RefusalKind.DELETED: "deleted",
     RefusalKind.LEFT_ALONE: "left alone",
 }
+_GOOD_LABELS: Final = {_STATUS_LABELS[RevertStatus.REVERTED], _REFUSAL_LABELS[RefusalKind.LEFT_ALONE]}
 
 
 def render_result(ref: StackRef, result: RevertResult) -> Iterator[StyledLine]:
@@ -97,7 +98,7 @@ def render_summary(
     text = ", ".join(f"{counts[word]} {word}" for word in order if word in counts)
     if kept:
         text += f", {format_count(kept, 'value')} kept"
-    if not kept and set(counts) <= {"reverted", "left alone"}:
+    if not kept and set(counts) <= _GOOD_LABELS:
         return StyledLine(f"Revert summary: {text}", "good")
     return StyledLine(f"Revert summary: {text}", "warn")
 

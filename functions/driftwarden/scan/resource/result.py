@@ -8,7 +8,6 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from driftwarden.compare.compounds import combine_members
-from driftwarden.compare.coverage import NOT_RETURNED_REASON
 from driftwarden.compare.rules.elements import get_property
 from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.code_check import CodeCheck
@@ -53,6 +52,7 @@ class ResourceScanResult:
         code_check: Set once the code was compared with the template (see `code.py`).
         is_failure_checked: Whether `snapshots/deploys/failed_stacks.py` has removed what a failed operation
             explains.
+        has_uncertain_values: Whether that check turned a difference into a gap.
         unsettled_paths: The differences that a failed cdkd update may explain. Set by the same step.
         outdated_paths: The differences whose live value the last scan outside a deploy found correct.
         decisions: Why the other values are not differences, if the scanner `records_decisions`.
@@ -81,6 +81,7 @@ class ResourceScanResult:
     code_hash: str | None = None
     code_check: CodeCheck | None = None
     is_failure_checked: bool = False
+    has_uncertain_values: bool = False
     unsettled_paths: tuple[PropertyPath, ...] = field(default=(), repr=False)
     outdated_paths: tuple[PropertyPath, ...] = field(default=(), repr=False)
     decisions: tuple[PathDecision, ...] = field(default=(), repr=False)
@@ -99,7 +100,7 @@ class ResourceScanResult:
             self.resolved_baseline is not None
             and self.resource.cause is self.resolved_baseline.cause
             and all(difference.suppression for difference in self.differences)
-            and all(gap.reason != NOT_RETURNED_REASON for gap in self.resource.gaps)
+            and not any(gap.is_omitted for gap in self.resource.gaps)
         )
 
     @property

@@ -21,7 +21,7 @@ EVENTS: dict[str, dict[str, Any]] = {
     "ended": {"reason": "it matches again"},
     "undone": {"event": "ended", "actor": "sam", "reason": "it matches again"},
     "undoer": {"event": "attributed", "actor": "sam", "reason": "it matches again"},
-    "restored": {"event": "ended", "reason": "a revert restored the expected value"},
+    "restored": {"event": "ended", "is_end_by_revert": True},
     "requested": {"plan_id": "a", "mark": "REOPENS ACCESS", "expires": "2026-04-01T00:00:00Z"},
     "overdue": {"event": "requested", "plan_id": "a", "expires": "2026-03-31T00:00:00Z"},
     "approved": {"plan_id": "a", "mark": "REOPENS ACCESS"},

@@ -75,12 +75,6 @@ def exclude_failure_effects(scanner: ResourceScanner, result: ResourceScanResult
     return FailureFilter(scanner=scanner, result=result, rater=DifferenceRater(scanner)).apply()
 
 
-def has_uncertain_values(result: ResourceScanResult) -> bool:
-    """Return whether a `FailureFilter` turned a difference into a gap."""
-    resource = result.resource
-    return resource.reason == _UNCERTAIN or any(gap.reason == _UNCERTAIN for gap in resource.gaps)
-
-
 @dataclass(frozen=True, kw_only=True)
 class FailureFilter:
     """Filters the differences of one resource that a failed deploy affects.
@@ -283,4 +277,5 @@ def _remove_differences(
         ).resource
     elif resource.outcome is Outcome.DELETED and not edits:
         resource = replace(resource, outcome=Outcome.CLEAN)
-    return replace(result, resource=resource, differences=edits)
+    is_uncertain = result.has_uncertain_values or bool(uncertain)
+    return replace(result, resource=resource, differences=edits, has_uncertain_values=is_uncertain)

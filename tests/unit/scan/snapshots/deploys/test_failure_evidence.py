@@ -15,7 +15,6 @@ from driftwarden.core.model import ABSENT, UNKNOWN, FailedOperation, Outcome, Re
 from driftwarden.scan.snapshots.deploys.failed_stacks import (
     FailureFilter,
     exclude_failure_effects,
-    has_uncertain_values,
     select_snapshot,
 )
 from driftwarden.scan.snapshots.deploys.failure_evidence import FailureEvidenceFinder
@@ -234,7 +233,7 @@ class TestDeletions:
     def test_outcome_follows_the_evidence(self, fields: Any, outcome: Outcome) -> None:
         scan = fail({}, None, **fields)
         result = exclude_failure_effects(scan.scanner, scan.result)
-        assert (result.resource.outcome, has_uncertain_values(result)) == (outcome, not fields)
+        assert (result.resource.outcome, result.has_uncertain_values) == (outcome, not fields)
 
 
 def create_filter(scan: Scan, earlier: FailureSnapshot | None = None, **fields: Any) -> FailureFilter:
@@ -264,7 +263,7 @@ class TestFilter:
     ) -> None:
         scan = fail({TIMEOUT: 60}, {TIMEOUT: 45}, *versions)
         result = exclude_failure_effects(scan.scanner, scan.result)
-        assert (len(result.differences), has_uncertain_values(result)) == (differences, is_uncertain)
+        assert (len(result.differences), result.has_uncertain_values) == (differences, is_uncertain)
         assert ([item.verdict.name for item in result.origins], result.live) == (verdicts, {TIMEOUT: 45})
         assert (result.resource.outcome, result.resource.cause) == (scan.result.resource.outcome, None)
 
@@ -295,7 +294,7 @@ class TestFilter:
     def test_snapshot_of_a_replaced_resource_is_no_evidence(self) -> None:
         other = Scan(make_record(QUEUE, {TIMEOUT: 50}, physical_id="old"), {TIMEOUT: 50}).build_snapshot()
         fields: Any = {"deployment": other.deployment, "correct_values": other.correct_values}
-        assert has_uncertain_values(create_filter(fail({TIMEOUT: 60}, {TIMEOUT: 45}), **fields).apply())
+        assert create_filter(fail({TIMEOUT: 60}, {TIMEOUT: 45}), **fields).apply().has_uncertain_values
 
 
 class TestRecords:
