@@ -107,7 +107,7 @@ def _has_value_removal(result: ResourceScanResult, difference: Difference) -> bo
     for value in _list_replacements(result, difference):
         desired = _set_value(result, live, difference, value)
         holds_data = find_held_data(result.record, name, difference.live, desired, live)
-        if not holds_data and _is_writable(result, name, desired):
+        if not holds_data and _is_writable_with_coupled(result, name, desired):
             return True
     return False
 
@@ -126,14 +126,17 @@ def _list_replacements(result: ResourceScanResult, difference: Difference) -> li
 def _has_change(result: ResourceScanResult, difference: Difference) -> bool:
     name = str(difference.path[0])
     updates = [_set_value(result, result.live or {}, difference, item) for item in _list_targets(difference)]
-    if any(_is_writable(result, name, desired) for desired in updates):
-        return True
+    return any(_is_writable_with_coupled(result, name, desired) for desired in updates)
 
-    # The planner adds the changes that only work together with this one.
-    desired = updates[0]
+
+def _is_writable_with_coupled(result: ResourceScanResult, name: str, desired: Properties) -> bool:
+    """Try a write alone, and then with its coupled changes, which the planner adds."""
+    if _is_writable(result, name, desired):
+        return True
+    complete = desired
     for other in _iter_coupled(result, name):
-        desired = _set_value(result, desired, other, other.expected)
-    return desired is not updates[0] and _is_writable(result, name, desired)
+        complete = _set_value(result, complete, other, other.expected)
+    return complete is not desired and _is_writable(result, name, complete)
 
 
 def _list_targets(difference: Difference) -> list[Any]:
