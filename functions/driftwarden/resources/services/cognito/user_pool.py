@@ -96,7 +96,6 @@ USER_POOL = ParentType(
         build_web_acl_call("{Arn}", "cognito-idp:GetWebACLForResource"),
     ),
     children=USER_POOL_CHILDREN,
-    read_formats={"Schema": 1},
     derived_from={
         "EmailVerificationMessage": ("VerificationMessageTemplate",),
         "EmailVerificationSubject": ("VerificationMessageTemplate",),

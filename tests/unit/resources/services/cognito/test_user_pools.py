@@ -130,19 +130,19 @@ def test_attribute_of_a_deleted_identity_provider_is_no_finding() -> None:
 
 
 def downgrade_snapshot(watched: WatchedResource, **fields: Any) -> None:
+    """Make it one of 0.11.0, which stored the attributes only if the template had a Schema."""
     assert watched.snapshot and watched.snapshot.deployment
     formats = dict(watched.snapshot.deployment.read_formats)
-    del formats["Schema"]
+    formats.pop("Schema", None)
     deployment = watched.snapshot.deployment.model_copy(update={"read_formats": formats, **fields})
     watched.snapshot = watched.snapshot.model_copy(update={"deployment": deployment})
 
 
 @pytest.mark.parametrize("source", SOURCES)
-def test_upgrade_keeps_an_open_finding(source: str) -> None:
+def test_attribute_that_is_added_just_before_an_upgrade_is_found(source: str) -> None:
     watched = watch_pool(source, {"Schema": [{"Name": "email"}]})
-    assert watched.scan(build_pool("custom:admin")) == ["Schema"]
     downgrade_snapshot(watched)
-    assert watched.scan() == watched.scan() == ["Schema"]
+    assert watched.scan(build_pool("custom:admin")) == watched.scan() == ["Schema"]
 
 
 def test_upgrade_takes_in_the_attributes_without_a_finding() -> None:
