@@ -11,8 +11,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT
-from driftwarden.core.property_paths import get_value, iter_strings
+from driftwarden.core.property_paths import get_value, iter_leaves, iter_strings
 
 TrailRecord = Mapping[str, Any]
 """A CloudTrail record. Its request parameters can contain secrets, so it is never stored."""
@@ -20,6 +19,7 @@ TrailRecord = Mapping[str, Any]
 EC2: Final = "ec2.amazonaws.com"
 _MAX_FIELD_LENGTH: Final = 2_048
 """The longest ARN. A longer field is forged, and could make a scan request too large to send."""
+_MAX_NAME_LENGTH: Final = 128
 _RUNTIME_OPERATION: Final = re.compile(
     # Verbs that use a resource.
     r"(Admin|Batch)?(Acknowledge|Assume|Decrypt|Describe|Discover|Encrypt|Evaluate|Flush|Generate|Get"
@@ -71,9 +71,16 @@ _MANAGED_OPERATIONS: Final = {
     "DeregisterInstance": r"ecs",
 }
 """Changes that are routine when one of these services makes them for the resources that it manages."""
-_ACCESS_OPERATION: Final = re.compile(
-    r"SecurityGroup|Rule|Polic(y|ies)|Permission|Grant|A[Cc][Ll]|PublicAccess"
+_ACCESS_TERM: Final = re.compile(
+    # Policies and their equivalents.
+    r"Polic(y|ies)|Permission|Grant|A[Cc][Ll]|Public(ly)?Access|AccessEntry|Auth\w*Type"
+    r"|Authorizer|OwnershipControls"
+    # The members of an IAM group. Applications call Cognito's AdminAddUserToGroup all day.
+    r"|^(AddUserTo|RemoveUserFrom)Group"
+    # Network rules, and the addresses or groups that they apply to.
+    r"|SecurityGroup|GroupSet|Rule|Ingress|Route(?![a-z])|PrefixList|I[Pp]Set|Firewall"
 )
+"""A part of the name of an operation or a parameter. A needless match costs only an earlier scan."""
 
 
 def is_configuration_change(trail_record: Mapping[str, Any]) -> bool:
@@ -95,12 +102,18 @@ def is_configuration_change(trail_record: Mapping[str, Any]) -> bool:
 
 
 def is_access_change(trail_record: Mapping[str, Any]) -> bool:
-    """Return whether a write changes a rule or a policy. SQS and SNS store a policy as an attribute."""
-    if _ACCESS_OPERATION.search(get_operation_name(trail_record)):
-        return True
-    if get_field(trail_record, "requestParameters", "attributeName") == "Policy":
-        return True
-    return get_value(trail_record, ("requestParameters", "attributes", "Policy")) is not ABSENT
+    """Return whether a write changes a rule or a policy.
+
+    A general operation shows that only in its parameters, as `ModifyVpcEndpoint` does with `PolicyDocument`.
+    SNS names the parameter in `attributeName`, and API Gateway in the `path` of a patch.
+    """
+    names = {get_operation_name(trail_record)}
+    for path, value in iter_leaves(trail_record.get("requestParameters")):
+        names.update(map(str, path))
+        if path and path[-1] in ("attributeName", "path"):
+            names.add(str(value).removeprefix("/"))
+    # CloudTrail starts most parameters with a lowercase letter.
+    return any(_ACCESS_TERM.search(name[:1].upper() + name[1:_MAX_NAME_LENGTH]) for name in names)
 
 
 def is_routine_ec2_call(trail_record: Mapping[str, Any]) -> bool:

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.scan.cloudtrail.attribution.operations import is_access_change
 from driftwarden.scan.cloudtrail.change_events.matching import match_writes
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, build_resource_index
 from tests.support.scan.cloudtrail_records import build_role_session
@@ -257,6 +258,7 @@ SET_POLICY = {"queueUrl": QUEUE, "attributes": {"Policy": ""}}
         ("ec2", "ModifySecurityGroupRules", {"groupId": "sg-1"}, USER, True),
         ("lambda", "AddPermission20150331v2", {"functionName": "worker"}, USER, True),
         ("sqs", "SetQueueAttributes", SET_POLICY, USER, True),
+        ("sqs", "SetQueueAttributes", {"queueUrl": QUEUE, "attributes": {"DelaySeconds": "5"}}, USER, False),
         ("sns", "SetTopicAttributes", {"topicArn": TOPIC, "attributeName": "Policy"}, USER, True),
         ("sns", "SetTopicAttributes", {"topicArn": TOPIC, "attributeName": "DisplayName"}, USER, False),
         ("sqs", "SetQueueAttributes", SET_POLICY, build_role_session("pipeline", ACCOUNT), False),
@@ -281,3 +283,30 @@ def test_only_a_persons_change_of_a_rule_or_policy_is_urgent(
 ) -> None:
     record = make_record(source, parameters, eventName=name, userIdentity=identity)
     assert {write.is_urgent for _, write in match_writes(record, [index], [])} == {is_urgent}
+
+
+@pytest.mark.parametrize(
+    ("name", "parameters", "is_access"),
+    [
+        ("AuthorizeClientVpnIngress", None, True),
+        ("AddUserToGroup", {"groupName": "admins"}, True),
+        ("AdminAddUserToGroup", {"groupName": "customers"}, False),
+        ("CreateRoute", {}, True),
+        ("ModifyManagedPrefixList", {}, True),
+        ("UpdateIPSet", {}, True),
+        ("CreateAccessEntry", {}, True),
+        ("ModifyVpcEndpoint", {"ModifyVpcEndpointRequest": {"PolicyDocument": "{}"}}, True),
+        ("UpdateDomainConfig", {"accessPolicies": "{}"}, True),
+        ("ModifyDBInstance", {"vpcSecurityGroupIds": ["sg-1"]}, True),
+        ("ModifyDBInstance", {"publiclyAccessible": True}, True),
+        ("ModifyDBInstance", {"allocatedStorage": 20, "optionGroupName": "Policy"}, False),
+        ("ModifyInstanceAttribute", {"groupSet": {"items": [{"groupId": "sg-1"}]}}, True),
+        ("UpdateFunctionUrlConfig", {"authType": "NONE"}, True),
+        ("UpdateRestApi", {"patchOperations": [{"op": "replace", "path": "/policy"}]}, True),
+        ("UpdateRestApi", {"patchOperations": [{"op": "replace", "path": "/description"}]}, False),
+    ],
+)
+def test_access_change_is_known_by_its_operation_or_parameters(
+    name: str, parameters: Any, is_access: bool
+) -> None:
+    assert is_access_change({"eventName": name, "requestParameters": parameters}) is is_access
