@@ -4,7 +4,8 @@ An event scan reads the resources that CloudTrail write events name (`event.touc
 counts how often its request was queued again, and selects the next delay.
 
 An event scan waits during a deploy, and after several that showed nothing new. An urgent one, for a person's
-change of a rule or a policy, waits only during a cdkd deploy, or briefly if there are many.
+change of a rule or a policy, waits only during a cdkd deploy, or briefly if there are many or another scan
+is running.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from driftwarden.findings.authors.waiting import awaits_author
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
+from driftwarden.findings.storage.scan_lease import LeaseHeld
 from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.reports.document import ScanReport
@@ -41,6 +43,8 @@ _MAX_QUIET_URGENT_SCANS: Final = 2 * MAX_QUIET_SCANS
 _MERGE_INTERVAL: Final = timedelta(minutes=2)
 _MAX_SCRIPT_PAUSE: Final = timedelta(minutes=5)
 """A write that comes later than this after the last scan is not merged with others."""
+_URGENT_LEASE_MINUTES: Final = (0, 0, 1, 2, 4, 8)
+"""Replaces `POSTPONE_MINUTES`. The queue's batch window adds to each, and no lease outlasts their sum."""
 
 
 @dataclass(kw_only=True, eq=False)
@@ -143,6 +147,19 @@ def _merge_frequent_writes(history: FindingHistory, now: datetime) -> None:
             retry_later=True,
             delay=_MERGE_INTERVAL - (now - EPOCH) % _MERGE_INTERVAL,
         )
+
+
+def postpone_for_lease(event: ScanEvent, holder: LeaseHeld) -> None:
+    """Raise `ScanSkipped` because another scan is running, unless this is an urgent scan's last attempt.
+
+    That one runs without the lease, because a duplicate scan is better than no scan.
+    """
+    reason = f"scan {holder.scan_id} of this stack is running; its lease expires at {holder.expires}"
+    if not event.is_urgent:
+        raise ScanSkipped(reason=reason, retry_later=event.is_event_scan)
+    if event.postponed < MAX_POSTPONEMENTS:
+        delay = timedelta(minutes=_URGENT_LEASE_MINUTES[event.postponed])
+        raise ScanSkipped(reason=reason, retry_later=True, delay=delay)
 
 
 def follows_revert(context: ScanContext) -> bool:

@@ -38,7 +38,14 @@ from scan_stack.alerts import send_alerts
 from scan_stack.comparison import describe_failure
 from scan_stack.context import LambdaInvocation, ScanContext, create_context
 from scan_stack.nested import forget_nested_stack, list_nested_stacks
-from scan_stack.partial import ScanSkipped, check_scan_needed, follows_revert, schedule_rescan, skip_scan
+from scan_stack.partial import (
+    ScanSkipped,
+    check_scan_needed,
+    follows_revert,
+    postpone_for_lease,
+    schedule_rescan,
+    skip_scan,
+)
 from scan_stack.pipeline import compare_stack
 from scan_stack.response import ScanOutcome, build_response, combine_results
 from scan_stack.sinks import export_findings
@@ -124,8 +131,8 @@ def _start_scan(context: ScanContext) -> tuple[ScanContext, LeaseAcquired | None
     if isinstance(held, LeaseHeld) and follows_revert(context):
         context, held = _wait_for_lease(context, held)
     if isinstance(held, LeaseHeld):
-        reason = f"scan {held.scan_id} of this stack is running; its lease expires at {held.expires}"
-        raise ScanSkipped(reason=reason, retry_later=context.event.is_event_scan)
+        postpone_for_lease(context.event, held)
+        return context, None
     return context, held
 
 
