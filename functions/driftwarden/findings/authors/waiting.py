@@ -9,7 +9,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Final
 
-from driftwarden.core.formatting.timestamps import has_elapsed, is_before
+from driftwarden.core.formatting.timestamps import EPOCH, has_elapsed, is_before
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, FindingState, Revision, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
@@ -58,6 +58,13 @@ def is_trail_record_late(revision: Revision, now: datetime) -> bool:
 
 def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:
     """Return whether another scan is needed, because the sender or a rule waits for a finding's author."""
+    author = finding.attribution.author
+    if author and author.query and author.lacks_trail_record and was_undone_without_revision(finding):
+        # Only the record shows whether the caller of a change event set this value during the deploy.
+        is_recent = not has_elapsed(author.query.seen_at, history.updated_at or EPOCH, MAX_HOLD)
+        if is_recent and any(writer.is_manual for writer in author.writers):
+            return True
+
     revisions = finding.revisions
     latest = revisions.find(revisions.number)
     if finding.is_open and latest and latest.trusted_roles:
@@ -74,6 +81,18 @@ def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:
         if revision.can_wait and is_needed:
             return True
     return False
+
+
+def was_undone_without_revision(finding: TrackedFinding) -> bool:
+    """Return whether drift that was seen only during a deploy ended before it got a revision."""
+    if not (finding.evidence.is_provisional and finding.assessment.is_drift):
+        return False
+    if finding.state not in (FindingState.RESOLVED, FindingState.OVERWRITTEN):
+        return False
+    recent = [
+        revision for revision in finding.revisions.recent if revision.seen_at >= finding.timeline.first_seen
+    ]
+    return all(revision.live_hash != finding.live_hash for revision in recent)
 
 
 def has_postponed_lookup(history: FindingHistory) -> bool:

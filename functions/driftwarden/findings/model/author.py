@@ -99,6 +99,11 @@ class Writer:
             return f"role {self.role}"
         return self.to_actor().name
 
+    @property
+    def is_manual(self) -> bool:
+        """Whether it is neither a tool, nor an AWS service, nor CloudFormation on behalf of its caller."""
+        return not (self.is_tool or self.key.startswith("service/") or self.tool == CLOUDFORMATION_TOOL)
+
     def to_actor(self) -> ChangeActor:
         """Return the form that reports and alerts have."""
         return ChangeActor(
