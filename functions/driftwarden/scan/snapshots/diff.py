@@ -133,7 +133,8 @@ class SnapshotDiffer:
                 compared.result, expected.snapshot.side_effects, encoder, origins, was_deployed=was_deployed
             )
         snapshot = _build_next_snapshot(expected, compared, separated)
-        snapshot = EditDefaultTracker(compared.result, encoder).track(earlier, snapshot)
+        side_effects = [item.path for item in separated.confirmed]
+        snapshot = EditDefaultTracker(separated.result, encoder).track(earlier, snapshot, side_effects)
         snapshot = record_origins(snapshot, origins.origins, separated.result, self.now)
         return ResourceDiff(separated.result, snapshot)
 

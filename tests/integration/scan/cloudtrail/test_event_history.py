@@ -204,6 +204,21 @@ class TestSideEffects:
         assert shop.scan() == [DERIVED]
         assert shop.alerts[0]["findings"][0]["expected"] == 262144
 
+    def test_earlier_value_cannot_return_unseen_with_the_undo_of_an_edit(self, shop: Shop) -> None:
+        shop.edit("bob", ReceiveMessageWaitTimeSeconds="5")
+        shop.wait(60)
+        assert shop.scan() == ["ReceiveMessageWaitTimeSeconds"]
+        shop.wait(60)
+        shop.records.clear()
+        shop.deploy()
+        shop.scan()
+        shop.wait(15)
+        shop.scan()
+        assert [item["path"] for item in shop.load("latest")["findings"]] == ["ReceiveMessageWaitTimeSeconds"]
+        shop.edit("mal", ReceiveMessageWaitTimeSeconds="0", MaximumMessageSize="1048576")
+        shop.scan()
+        assert [item["path"] for item in shop.load("latest")["findings"]] == [DERIVED]
+
     def test_recheck_reads_only_the_time_that_can_have_late_events(self, shop: Shop) -> None:
         shop.wait(600)
         shop.deploy()

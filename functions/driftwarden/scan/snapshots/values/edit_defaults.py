@@ -58,8 +58,16 @@ class EditDefaultTracker:
         kept = tuple(default for default in snapshot.edit_defaults if default not in undone)
         return snapshot.model_copy(update={"deployment": deployment, "edit_defaults": kept})
 
-    def track(self, earlier: DeploymentSnapshot | None, snapshot: ResourceSnapshot) -> ResourceSnapshot:
-        """Return the next snapshot with the defaults whose edits remain, and those that `earlier` lacks."""
+    def track(
+        self,
+        earlier: DeploymentSnapshot | None,
+        snapshot: ResourceSnapshot,
+        side_effects: Sequence[PropertyPath],
+    ) -> ResourceSnapshot:
+        """Return the next snapshot with the defaults whose edits remain, and those that `earlier` lacks.
+
+        A deploy caused the values at `side_effects`, so no undo of an edit explains their return.
+        """
         remaining = self._list_possible_edits(self.result.differences)
         tracked = {}
         for default in snapshot.edit_defaults:
@@ -71,7 +79,8 @@ class EditDefaultTracker:
         edits = tuple(self.result.mask_path(item) for item in self.result.differences if item.path)
         if edits and earlier and snapshot.deployment:
             for path, before in self._iter_filled_in(earlier, snapshot.deployment):
-                tracked.setdefault(path, EditDefault(path=path, before=before, edits=edits))
+                if not overlaps(path, side_effects):
+                    tracked.setdefault(path, EditDefault(path=path, before=before, edits=edits))
         return snapshot.model_copy(update={"edit_defaults": tuple(tracked.values())})
 
     def _is_undone(self, default: EditDefault, differences: Sequence[Difference]) -> bool:
