@@ -173,6 +173,7 @@ def test_widened_rule_gets_its_declared_source_back(gate: GateDriver) -> None:
     declared = [port | {"IpRanges": [source]}]
     ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=declared)
     record(gate, "Shop", "AWS::EC2::SecurityGroup", group, SecurityGroupIngress=[port | source])
+    gate.deployment.scan("Shop")  # A first scan cannot tell whether two findings are one edit.
     ec2.revoke_security_group_ingress(GroupId=group, IpPermissions=declared)
     ec2.authorize_security_group_ingress(
         GroupId=group, IpPermissions=[port | {"IpRanges": [{"CidrIp": "0.0.0.0/0"}]}]
