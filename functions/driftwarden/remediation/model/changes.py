@@ -4,7 +4,7 @@ An approval covers the writes, and not their wording. It is void if:
 
 - the physical id differs, or a path, a live value, a written value or a dependent change;
 - a masked value differs;
-- an item has a new mark or safeguard;
+- an item has a new mark or safeguard, or a read that checks the writes has since failed;
 - the resource has a finding that is new, or has another value.
 
 Other drift that has ended, as after another approved revert, voids nothing. The gate has further checks, in
@@ -37,6 +37,8 @@ def find_plan_change(approved: PlanEntry, fresh: PlanEntry) -> str:
     guarded = [new.path or "the deletion" for old, new in pairs if _has_new_guard(approved, old, new)]
     if guarded:
         return f"the revert of {', '.join(guarded)} has a risk that the plan did not show"
+    if unread := [name for name in fresh.unread if name not in approved.unread]:
+        return f"{', '.join(unread)} could not be read"
     return ""
 
 

@@ -216,7 +216,15 @@ class StepPlanner:
             live_hash=compute_live_hash(self.record, self.baseline, self.live, self.context),
             drift_hashes=compute_drift_hashes(self.result.findings),
         )
+        if unread := self._list_unread():
+            step = step.model_copy(update={"unread": unread})
         return ResolvedStep(step=step, desired=desired, risks=risks)
+
+    def _list_unread(self) -> tuple[str, ...]:
+        unread = sorted(self.checks.deletions.unread)
+        if self.acceptances_error:
+            unread.append("the accepted values")
+        return tuple(unread)
 
     def _select_write(self, complete: CompleteUpdate, difference: Difference, index: EntryIndex) -> ItemWrite:
         copy = self.result.select_copy(difference.target)

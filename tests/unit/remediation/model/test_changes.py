@@ -65,6 +65,8 @@ STEP = build_step()
         ),
         "both values": (STEP, build_change(**{"from": 8, "to": 2}), f"{LIVE} and {EXPECTED}"),
         "written value": (build_change(writtenHash="a"), build_change(writtenHash="b"), UPDATE),
+        "read that has since failed": (STEP, build_step(unread=["Key"]), "Key could not be read"),
+        "read that had failed before": (build_step(unread=["Key"]), build_step(unread=["Key"]), ""),
         "new dependent change": (STEP, build_change(dependents=[DEPENDENT]), UPDATE),
         "value of a dependent change": (
             build_change(dependents=[DEPENDENT]),
