@@ -204,13 +204,25 @@ def _descend_to_deciding_leaf(change: _Change, finding: Finding) -> _Change:
     leaf = find_deciding_leaf(structure, finding.resource_type, severity.rule)
     if leaf is None:
         return change
-    steps = (_UNNAMED_ENTRY if step == "*" else step for step in leaf.path[len(path) :])
+    steps = map(_to_field_step, leaf.path[len(path) :])
     return change._replace(path=(*change.path, *steps), expected=leaf.before, live=leaf.after)
 
 
 def _to_leaf_path(path: PropertyPath) -> PropertyPath:
     """Return a field's path with `*` for each list element, as a `LeafChange` has it."""
-    return tuple("*" if isinstance(step, int) or parse_element_step(step) else step for step in path)
+    return tuple(map(_to_leaf_step, path))
+
+
+def _to_leaf_step(step: str | int) -> str:
+    if isinstance(step, int) or parse_element_step(step):
+        return "*"
+    return step
+
+
+def _to_field_step(step: str | int) -> str | int:
+    if step == "*":
+        return _UNNAMED_ENTRY
+    return step
 
 
 def _remove_placeholders(change: _Change, resource_type: str) -> _Change:

@@ -184,11 +184,14 @@ def list_conditions(statement: Mapping[str, Any]) -> list[Condition]:
     conditions = [
         _parse_condition(str(operator), str(key).lower(), frozenset(map(str, to_list(values))))
         for operator, keys in operators.items()
-        for key, values in (keys if isinstance(keys, Mapping) else {"": str(keys)}).items()
+        for key, values in _list_keys(keys)
     ]
     # One condition can require the key for the others, as `Null` does beside `ForAllValues`.
     required = {item.key for item in conditions if item.passes_without_key is False}
-    return [replace(item, passes_without_key=False) if item.key in required else item for item in conditions]
+    for index, item in enumerate(conditions):
+        if item.key in required:
+            conditions[index] = replace(item, passes_without_key=False)
+    return conditions
 
 
 def split_condition(statement: Mapping[str, Any]) -> list[Mapping[str, Any]]:
@@ -197,13 +200,20 @@ def split_condition(statement: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     if not isinstance(operators, Mapping):
         return []
     for name, keys in operators.items():
-        for key, values in keys.items() if isinstance(keys, Mapping) else ():
+        for key, values in _list_keys(keys):
             condition = _parse_condition(str(name), str(key), frozenset(map(str, to_list(values))))
             lists_alternatives = not condition.is_negated and condition.set_operator != "ForAllValues"
             if lists_alternatives and len(condition.values) > 1:
                 copies = ({**operators, name: {**keys, key: [value]}} for value in values)
                 return [{**statement, "Condition": copy} for copy in copies]
     return []
+
+
+def _list_keys(keys: Any) -> list[tuple[Any, Any]]:
+    """Return an operator's keys with their values. A malformed block is one key without a name."""
+    if isinstance(keys, Mapping):
+        return list(keys.items())
+    return [("", str(keys))]
 
 
 def _parse_condition(name: str, key: str, values: frozenset[str]) -> Condition:
@@ -219,16 +229,19 @@ def _parse_condition(name: str, key: str, values: frozenset[str]) -> Condition:
         passes = "true" in values
     elif operator == "Null" or operator not in _MATCH_TYPES:
         # With the values in its name, the condition equals only itself.
-        operator, passes = f"{name} {sorted(values)}", None
+        operator = f"{name} {sorted(values)}"
+        passes = None
     elif set_operator == "ForAnyValue":
         passes = None if if_exists else False  # The two definitions contradict each other.
     else:
         passes = bool(set_operator or if_exists or is_negated)
+    if _is_single_valued(key):
+        set_operator = ""
     return Condition(
         key=key,
         values=values,
         operator=operator,
-        set_operator="" if _is_single_valued(key) else set_operator,
+        set_operator=set_operator,
         is_negated=is_negated,
         passes_without_key=passes,
     )
@@ -245,11 +258,13 @@ def _includes_value(outer: Condition, wide: str, inner: Condition, narrow: str) 
     if outer.match_type is not inner.match_type:
         return False
     if outer.match_type is MatchType.ADDRESS:
-        block, part = parse_network(wide), parse_network(narrow)
+        block = parse_network(wide)
+        part = parse_network(narrow)
         return bool(block and part and block.prefixlen <= part.prefixlen and part.network_address in block)
     if outer.match_type in (MatchType.NUMBER, MatchType.DATE):
         try:
-            (lowest, highest), (low, high) = _parse_range(outer, wide), _parse_range(inner, narrow)
+            lowest, highest = _parse_range(outer, wide)
+            low, high = _parse_range(inner, narrow)
         except ValueError:
             return False
         return lowest <= low and high <= highest

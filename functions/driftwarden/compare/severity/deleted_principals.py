@@ -23,7 +23,8 @@ _ARNS_BY_ID: Final = {
 
 def find_deleted_ids(recorded: Sequence[Statement], live: Sequence[Statement]) -> set[str]:
     """Return the unique ids in the live grants that each replaced another ARN of the expected policy."""
-    before, after = _list_principals(recorded), _list_principals(live)
+    before = _list_principals(recorded)
+    after = _list_principals(live)
     grants = [item for item in live if is_allow(item)]
     candidates: dict[str, list[str]] = {}
     for id_pattern, arn_pattern in _ARNS_BY_ID.items():

@@ -56,7 +56,8 @@ def iter_github_growth(recorded: Sequence[Statement], grant: Statement) -> Itera
     # Any workflow can choose its audience. Another condition, as on the owner's id, may keep strangers out.
     is_open = provider[1] == _PUBLIC_ISSUER and all(item.key == f"{_PUBLIC_ISSUER}:aud" for item in others)
     if subject is None:
-        yield GitHubGrowth.EVERY_REPOSITORY if is_open else GitHubGrowth.OTHER
+        growth = GitHubGrowth.EVERY_REPOSITORY if is_open else GitHubGrowth.OTHER
+        yield growth
         return
 
     trusted = [
@@ -147,4 +148,6 @@ def _parse_owner(subject: str) -> tuple[str, str]:
     if not match or is_masked(match["owner"]):
         return "", ""
     name, _, owner_id = match["owner"].lower().partition("@")
-    return name, owner_id if owner_id.isdecimal() else ""
+    if not owner_id.isdecimal():
+        return name, ""
+    return name, owner_id

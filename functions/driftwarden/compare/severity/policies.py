@@ -17,7 +17,7 @@ Statement: TypeAlias = Mapping[str, Any]
 
 _PARTITION_AND_ACCOUNT: Final = re.compile(r"^arn:[\w*?-]+(:[^:]*:[^:]*:)[\d*?]+:")
 _OWN_ACCOUNT: Final = re.compile(r"\$\{aws:(?:Principal|Resource)Account\}", re.IGNORECASE)
-_WILDCARDS: Final = re.compile(r"[*?]{2,}")
+_WILDCARDS: Final = re.compile(r"\?*\*[*?]*")
 _MAX_DEPTH: Final = 40
 
 
@@ -130,7 +130,7 @@ def applies_to_all_resources(statement: Statement, service: str = "*", resource:
 
 def _simplify_arn(pattern: str) -> str:
     """Return a pattern with `*` for its partition, its account and each run of wildcards, such as `?*`."""
-    pattern = _WILDCARDS.sub(lambda run: "*" if "*" in run[0] else run[0], _OWN_ACCOUNT.sub("*", pattern))
+    pattern = _WILDCARDS.sub("*", _OWN_ACCOUNT.sub("*", pattern))
     # Which partition and account are the resource's own is not known here, so each one counts.
     return _PARTITION_AND_ACCOUNT.sub(r"arn:*\1*:", complete_arn(pattern))
 

@@ -112,7 +112,9 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
             update["finding_id"] = compute_finding_id(self.stack_id, self.logical_id, self.path)
         if self.event is EventType.ENDED and self.reason == _OLD_REVERT_REASON:
             update["is_end_by_revert"] = True
-        return self.model_copy(update=update) if update else self
+        if not update:
+            return self
+        return self.model_copy(update=update)
 
 
 def format_event(stack: StackId, **fields: object) -> str:

@@ -100,12 +100,11 @@ def _group_edits(edits: Sequence[StackEdit]) -> list[list[list[StackEdit]]]:
 
 def _identify_values(edit: StackEdit) -> tuple[object, ...]:
     """A sentence with a title is left out, because a policy's can name the stack's own role or account."""
-    return tuple(
-        sorted(
-            (row.rule, "" if row.summary_lead else row.summary, row.variant, row.is_partly_undone)
-            for row in edit.findings
-        )
-    )
+    values = []
+    for row in edit.findings:
+        summary = "" if row.summary_lead else row.summary
+        values.append((row.rule, summary, row.variant, row.is_partly_undone))
+    return tuple(sorted(values))
 
 
 def _describe_group(edits: Sequence[StackEdit]) -> str:
