@@ -45,9 +45,9 @@ from driftwarden.fleet.report.document import (
     UnwatchedItem,
     build_fleet_report,
 )
-from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.fleet.report.rows import mark_not_scanned
 from driftwarden.fleet.report.unwatched import find_unwatched_accounts, find_unwatched_buckets
+from driftwarden.pages.status import render_fleet_page
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.conditional import build_unreadable_error
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path

@@ -10,11 +10,11 @@ from pydantic import Field, Json
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.json_model import JsonModel
-from driftwarden.findings.log.page import render_history_page
 from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
 from driftwarden.fleet.report.collect import StoredResults
 from driftwarden.fleet.report.document import build_fleet_report
-from driftwarden.fleet.report.page import render_fleet_page
+from driftwarden.pages.history import render_history_page
+from driftwarden.pages.status import render_fleet_page
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.keys import (
     EVENT_CACHE_KEY,

@@ -9,8 +9,8 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.log.event import SCAN_EVENTS, format_event
-from driftwarden.findings.log.page import render_history_page
 from driftwarden.findings.log.recent import list_recent_objects, load_recent_events
+from driftwarden.pages.history import render_history_page
 from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG, build_log_key
 from tests.support.reports.memory_bucket import MemoryBucket
 

@@ -16,11 +16,11 @@ from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.fleet.report.document import build_fleet_report
-from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.fleet.report.rows import build_row
 from driftwarden.notifications.digest.document import DigestMessage
 from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding
 from driftwarden.notifications.digest.page import render_digest_page
+from driftwarden.pages.status import render_fleet_page
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
 from driftwarden.reports.storage.location import ReportLocation

@@ -17,7 +17,6 @@ from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
-from driftwarden.fleet.report import page as fleet_pages
 from driftwarden.fleet.report.document import (
     FleetReport,
     StackRow,
@@ -26,8 +25,9 @@ from driftwarden.fleet.report.document import (
     build_fleet_report,
 )
 from driftwarden.fleet.report.edits import describe_total
-from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.fleet.report.rows import build_row, build_unscanned_row
+from driftwarden.pages import status as fleet_pages
+from driftwarden.pages.status import render_fleet_page
 from driftwarden.reports.document import ScanReport
 from scripts.generate.json_schemas import render_schema
 from tests.support.findings.timelines import (

@@ -1,4 +1,4 @@
-"""Builds and renders the report across stacks.
+"""Builds the report across stacks.
 
-`collect.py` loads the rows, `document.py` defines the report, and `page.py` renders it.
+`collect.py` loads the rows, and `document.py` defines the report.
 """

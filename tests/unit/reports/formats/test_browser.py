@@ -16,8 +16,8 @@ from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.fleet.report.document import build_fleet_report
-from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.fleet.report.rows import build_row, build_unscanned_row
+from driftwarden.pages.status import render_fleet_page
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
 from tests.support.findings.events import render_hostile_history

@@ -41,12 +41,12 @@ from driftwarden.fleet.report.document import (
     UnreadableLocation,
     build_fleet_report,
 )
-from driftwarden.fleet.report.download import download_pages
 from driftwarden.fleet.report.edits import StackEdit, describe_total, list_edits
-from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.fleet.report.problems import ScanProblem, list_problems
 from driftwarden.gate.documents import SHORT_ID_LENGTH
 from driftwarden.gate.event_log import list_open_requests
+from driftwarden.pages.download import download_pages
+from driftwarden.pages.status import render_fleet_page
 from driftwarden.reports.description import Entry, explain_once, list_changes
 from driftwarden.reports.display import format_gap_count
 from driftwarden.reports.formats.csv import render_table

@@ -22,8 +22,8 @@ from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.fleet.report.collect import StoredResults
 from driftwarden.fleet.report.document import FleetReport, StackRow
 from driftwarden.fleet.report.edits import convert_row
-from driftwarden.fleet.report.page import render_fleet_page
 from driftwarden.fleet.report.rows import build_finding_row
+from driftwarden.pages.status import render_fleet_page
 from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import html
