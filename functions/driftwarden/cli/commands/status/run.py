@@ -4,47 +4,34 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 from datetime import UTC, datetime
-from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final
 
 from driftwarden.cli.commands.status import StatusOptions
 from driftwarden.cli.commands.status.rows import CSV_COLUMNS, iter_rows, iter_unknown_rows
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
+from driftwarden.cli.lookup.status import StatusFilters, add_unwatched_stacks, build_status_report
 from driftwarden.cli.options import INTERACTIVE_HINT, is_terminal
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.cli.output.listing import ListingEntry, describe_location, format_entries
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.cli.walkthrough.items import iter_stored_items
 from driftwarden.cli.walkthrough.run import walk_through
-from driftwarden.core.construct_paths import is_construct_path
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.managed_stacks import is_bootstrap_stack
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.model import SeverityLevel
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.unmanaged import UNMANAGED_STACK
-from driftwarden.findings.log.event import FindingEvent
-from driftwarden.fleet.deployment.account_check import check_account
-from driftwarden.fleet.deployment.filters import StackFilter
 from driftwarden.fleet.deployment.status import EstateStatus, find_unused_rules, load_status
-from driftwarden.fleet.discovery.sources import StateSource
 from driftwarden.fleet.report.document import (
-    FindingRow,
     FleetReport,
-    StackRow,
     UnreadableLocation,
-    build_fleet_report,
 )
 from driftwarden.fleet.report.edits import StackEdit, describe_total, list_edits
 from driftwarden.fleet.report.problems import ScanProblem, list_problems
-from driftwarden.gate.documents import SHORT_ID_LENGTH
-from driftwarden.gate.event_log import list_open_requests
 from driftwarden.pages.download import download_pages
 from driftwarden.pages.status import render_fleet_page
 from driftwarden.reports.description import Entry, explain_once, list_changes
@@ -74,18 +61,16 @@ def run_status(options: StatusOptions) -> int:
         for warning in find_unused_rules(reports, status):
             session.out.warn(warning)
 
-    # Add this account's stacks that nothing watches.
-    state = StateSource(
-        kind=SourceKind.CDKD,
-        state_bucket=session.options.state_bucket,
-        state_prefix=options.state_prefix,
-        include=(),
-        is_required=False,
-    )
-    regions = {session.clients.region, *options.regions}
-    check_account(status, session.clients, state, regions, options.deployment)
+    add_unwatched_stacks(session, status, options.regions)
 
-    report = _build_report(session, options, reports, status, now)
+    filters = StatusFilters(
+        names=options.names,
+        regions=options.regions,
+        source=options.source,
+        severity=options.severity or SeverityLevel.LOW,
+        owner=options.owner,
+    )
+    report = build_status_report(session, reports, status, now, filters)
     _write_report(session.out, options, report, reports)
     if reports is None:
         return FAILED
@@ -112,84 +97,6 @@ def _load(session: CommandSession, now: datetime) -> tuple[ReportBucket | None, 
             unreadable=[UnreadableLocation(location="the deployment", reason="not available")]
         )
     return deployment.reports, load_status(deployment.reports, deployment, now)
-
-
-def _build_report(
-    session: CommandSession,
-    options: StatusOptions,
-    reports: ReportBucket | None,
-    status: EstateStatus,
-    now: datetime,
-) -> FleetReport:
-    """Apply the command's filters, and add the open revert requests."""
-    requests = {}
-    if reports:
-        requests = {event.finding_id: event for event in list_open_requests(reports, now)}
-
-    unwatched_stacks = {
-        StackId(item.account, item.region, item.name, item.source): item
-        for item in status.unwatched
-        if item.source
-    }
-    known = {*unwatched_stacks, *(row.stack_id for row in status.rows)}
-    selection = StackFilter(options.names, known, regions=options.regions, source=options.source)
-    named_rows = [row for row in status.rows if row.stack_id in selection.stacks]
-    if reports:
-        findings = (finding for row in named_rows for finding in (*row.findings, *row.suppressed))
-        selection.check_names(reports, {finding.id: finding.construct_path for finding in findings})
-
-    rows = []
-    for row in named_rows:
-        if row.is_excluded and not row.findings:
-            continue
-        if fnmatchcase(row.owner, options.owner):
-            rows.append(_filter_findings(row, selection, options.severity or SeverityLevel.LOW, requests))
-
-    if status.rows and not rows and options.owner != "*":
-        session.out.warn(f"no selected stack has the owner {options.owner}.")
-    has_findings = any(row.findings or row.suppressed for row in rows)
-    if not has_findings and any(map(is_construct_path, options.names)):
-        session.out.warn("no finding has this construct path. If it is mistyped, name the stack instead.")
-
-    redact = session.redactor.sanitize_text
-    unreadable = [item.model_copy(update={"reason": redact(item.reason)}) for item in status.unreadable]
-    # As in `doctor`, nobody is expected to watch a bootstrap stack.
-    unwatched = [
-        item
-        for stack, item in unwatched_stacks.items()
-        if stack in selection.stacks and (options.names or not is_bootstrap_stack(stack.ref))
-    ]
-    unwatched += [item for item in status.unwatched if item.kind != "stack"]
-    report = build_fleet_report(rows, now=now, unreadable=unreadable, unwatched=unwatched)
-    notes = {
-        "unwatched_scope": status.unwatched_scope,
-        "exclusions": status.exclusions,
-        "warnings": status.warnings,
-    }
-    return report.model_copy(update=notes)
-
-
-def _filter_findings(
-    row: StackRow, selection: StackFilter, minimum: SeverityLevel, requests: Mapping[str, FindingEvent]
-) -> StackRow:
-    """Return the row with only the selected findings. No filter hides a failed or incomplete scan."""
-
-    def is_selected(finding: FindingRow) -> bool:
-        if not finding.severity.is_at_least(minimum):
-            return False
-        return selection.matches(row.stack_id, finding.id, finding.construct_path)
-
-    findings = [_add_request(finding, requests) for finding in row.findings if is_selected(finding)]
-    suppressed = [_add_request(finding, requests) for finding in row.suppressed if is_selected(finding)]
-    return row.model_copy(update={"findings": findings, "suppressed": suppressed})
-
-
-def _add_request(finding: FindingRow, requests: Mapping[str, FindingEvent]) -> FindingRow:
-    request = requests.get(finding.id)
-    # A request does not cover the same edit made again.
-    if request is None or format_timestamp(request.occurred_at) < finding.first_seen:
-        return finding
-    return replace(finding, request=f"revert requested, plan {request.plan_id[:SHORT_ID_LENGTH]}")
 
 
 def _write_report(
@@ -289,6 +196,8 @@ def _format_summary(report: FleetReport, options: StatusOptions) -> Iterator[Sty
 
 
 def _iter_omissions(report: FleetReport) -> Iterator[str]:
+    if report.filter_note:
+        yield report.filter_note
     if count := report.totals.not_scanned:
         yield f"Not scanned: {format_count(count, 'stack')}. The scan failed, is overdue or never ran."
     if count := len(report.list_suppressed()):
