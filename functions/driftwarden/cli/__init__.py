@@ -6,4 +6,5 @@
 - `session.py` creates the AWS clients and the output of a command.
 - `lookup/` finds the stacks, resources and findings that a command line names.
 - `output/` redacts and prints the results.
+- `ui/` has the server and the pages of `driftwarden ui`.
 """

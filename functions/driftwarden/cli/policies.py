@@ -13,7 +13,7 @@ _POLICIES: Final = {
     "responder": ("scan", "accept", "ignore", "rules store"),
     "requester or responder": ("revert request", "revert cancel"),
     "approver": ("revert approve", "revert reject"),
-    "viewer, responder, requester or approver": ("revert list", "revert show"),
+    "viewer, responder, requester or approver": ("ui", "revert list", "revert show"),
 }
 _SCANNING_COMMANDS: Final = ("drift", "keep", "predeploy", "explain", "accept", "ignore")
 

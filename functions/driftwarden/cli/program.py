@@ -25,12 +25,13 @@ from driftwarden.cli.commands.rules import rules
 from driftwarden.cli.commands.scan import scan
 from driftwarden.cli.commands.status import status
 from driftwarden.cli.commands.types import types
+from driftwarden.cli.commands.ui import ui
 from driftwarden.cli.help import SectionedGroup
 from driftwarden.version import __version__
 
 COMMAND_SECTIONS: Final[Mapping[str, Sequence[click.Command]]] = {
     "With only AWS credentials": (drift, explain, keep, accept, ignore, predeploy, permissions, init),
-    "With a deployment": (status, history, scan, revert, rules, doctor),
+    "With a deployment": (ui, status, history, scan, revert, rules, doctor),
     "Without AWS": (types, completion),
 }
 """The commands that `--help` lists, by what they need."""

@@ -171,7 +171,7 @@ def test_local_layer_links_to_cached_bundle(layer: Path, tmp_path: Path) -> None
 
 def test_bundle_excludes_cli_dependencies(layer: Path) -> None:
     packages = {path.name for path in layer.iterdir()}
-    assert not packages & {"click", "rich", "pygments", "typer"}
+    assert not packages & {"click", "rich", "pygments", "typer", "flask", "waitress", "werkzeug"}
 
 
 def list_named_services() -> set[str]:

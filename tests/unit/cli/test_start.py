@@ -17,12 +17,16 @@ LAZY_MODULES = {
     "driftwarden.remediation.permissions.actions": "only needed for the permissions command",
     "driftwarden.remediation": "only needed for --accept and --revert",
     "driftwarden.reports.document": "only needed to save reports",
+    "flask": "only needed for the ui command",
+    "waitress": "only needed for the ui command",
 }
 SLOW_MODULES = {
     "boto3",
     "botocore",
+    "flask",
     "pydantic",
     "rich",
+    "waitress",
     "yaml",
     "driftwarden.resources",
     "driftwarden.secrets",

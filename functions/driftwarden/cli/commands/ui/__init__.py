@@ -1,0 +1,53 @@
+"""The `ui` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import click
+
+from driftwarden.cli.help import DocumentedCommand
+from driftwarden.cli.options import ScannerDataOptions, pass_options, scanner_data_options
+
+
+@dataclass(frozen=True, kw_only=True)
+class UiOptions(ScannerDataOptions):
+    """The arguments and options of `ui`."""
+
+    target: str | None
+    """The id of a finding or of a plan."""
+    port: int | None
+    no_browser: bool
+
+
+@click.command(
+    cls=DocumentedCommand,
+    examples={
+        "ui": "Open the overview",
+        "ui FINDING_ID": "Open one edit",
+        "ui PLAN_ID": "Open one plan, to approve or reject it",
+        "ui --port 8765 --no-browser": "Serve the pages for an SSH tunnel",
+    },
+    exit_statuses={0: "You stopped it with Ctrl-C.", 1: "An error, or no deployment."},
+)
+@click.argument("target", required=False, metavar="[ID]")
+@click.option(
+    "--port",
+    type=click.IntRange(1, 65535),
+    metavar="PORT",
+    help="The port on 127.0.0.1. Default: a free one.",
+)
+@click.option("--no-browser", is_flag=True, help="Only print the link.")
+@scanner_data_options
+@pass_options(UiOptions)
+def ui(options: UiOptions) -> int:
+    """Review and respond to drift in your browser.
+
+    It serves the pages on 127.0.0.1 until you press Ctrl-C, and calls AWS with your own credentials. The link
+    that it prints works once.
+
+    An SSH tunnel needs the same port at both ends: `ssh -L 8765:127.0.0.1:8765 HOST`.
+    """
+    from driftwarden.cli.commands.ui.run import run_ui
+
+    return run_ui(options)

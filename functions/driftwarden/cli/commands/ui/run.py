@@ -1,0 +1,37 @@
+"""The `ui` command: serves the pages on 127.0.0.1 until it is interrupted."""
+
+from __future__ import annotations
+
+import threading
+
+from driftwarden.cli.commands.ui import UiOptions
+from driftwarden.cli.exit_codes import SUCCESS
+from driftwarden.cli.session import create_session
+from driftwarden.cli.ui.app import build_start_path, create_app
+from driftwarden.cli.ui.guard import Guard
+from driftwarden.cli.ui.server import open_listener, serve
+from driftwarden.cli.ui.workspace import Workspace
+from driftwarden.core.errors import DeploymentNotFound
+from driftwarden.reports.html_page import build_policy
+
+
+def run_ui(options: UiOptions) -> int:
+    """Serve the UI. The deployment is found first, so that an MFA prompt or an error precedes the link."""
+    start_path = build_start_path(options.target)
+    with open_listener(options.port) as listener:
+        workspace = _open_workspace(options)
+        threading.Thread(target=workspace.preload, daemon=True).start()
+
+        guard = Guard(listener.getsockname()[1], start_path)
+        app = create_app(workspace, guard.prefix)
+        guard.install(app, build_policy(form_action="'self'"))
+        serve(app, listener, guard.create_link, opens_browser=not options.no_browser)
+    return SUCCESS
+
+
+def _open_workspace(options: UiOptions) -> Workspace:
+    try:
+        return Workspace(create_session(options))
+    except DeploymentNotFound as error:
+        advice = "For a page without a deployment, run `driftwarden drift --format html --all -o drift.html`."
+        raise DeploymentNotFound(*error.lines, advice) from error

@@ -1,0 +1,112 @@
+"""Serves the UI on 127.0.0.1, and gives its link to the terminal and the browser."""
+
+from __future__ import annotations
+
+import logging
+import os
+import select
+import socket
+import sys
+import tempfile
+import threading
+import time
+import webbrowser
+from collections.abc import Callable
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Final
+
+import click
+from flask import Flask
+from waitress.server import create_server
+
+from driftwarden.cli.ui.guard import ADDRESS
+from driftwarden.core.errors import UsageError
+
+_MAX_BODY_BYTES: Final = 256 * 1024
+"""waitress reads a body before the guard sees the request. A form with 1,000 finding ids fits."""
+_THREADS: Final = 8
+"""A browser opens up to six connections, and planning a revert blocks its request."""
+_POLL_SECONDS: Final = 0.2
+
+
+def open_listener(port: int | None) -> socket.socket:
+    """Listen on a port of 127.0.0.1, or on a free one. Raises UsageError if that fails."""
+    try:
+        return socket.create_server((ADDRESS, port or 0))
+    except OSError as error:
+        raise UsageError(f"Cannot listen: {error.strerror}.", "Choose another port with --port.") from error
+
+
+def serve(
+    app: Flask, listener: socket.socket, create_link: Callable[[], str], *, opens_browser: bool
+) -> None:
+    """Print a link, and serve until KeyboardInterrupt. Running requests then get five seconds to finish."""
+    # Its messages have the URLs of requests, which are secret. The guard reports the app's errors.
+    logging.getLogger("waitress").setLevel(logging.CRITICAL)
+    server = create_server(
+        app,
+        sockets=[listener],
+        threads=_THREADS,
+        max_request_body_size=_MAX_BODY_BYTES,
+        asyncore_use_poll=True,  # select() fails if the process has over 1,024 open files.
+    )
+    with suppress(KeyboardInterrupt), closing(server), tempfile.TemporaryDirectory() as folder:
+        link = create_link()
+        _print_link(link)
+        # On Windows, a reader of Enter cannot tell that an MFA prompt is waiting.
+        if sys.stdin and os.name == "posix":
+            click.echo("The link works once. Press Enter for another, or Ctrl-C to stop.")
+            threading.Thread(target=_print_link_on_enter, args=[create_link], daemon=True).start()
+        else:
+            click.echo("The link works once. Press Ctrl-C to stop.")
+        if opens_browser and _has_browser():
+            _open_browser(link, Path(folder))
+        server.run()
+
+
+def _print_link(link: str) -> None:
+    # The command's own output would wrap the link, and not flush it to a pipe.
+    click.echo(f"Open {link}")
+
+
+def _has_browser() -> bool:
+    """Without a display, `webbrowser` would start a text-mode browser in our terminal."""
+    if sys.platform in ("darwin", "win32"):
+        return True
+    return any(os.environ.get(name) for name in ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))
+
+
+def _open_browser(link: str, private_folder: Path) -> None:
+    """Pass the link in a file, because other users can read the browser's command line."""
+    page = private_folder / "driftwarden.html"
+    page.write_text(f'<!doctype html><meta http-equiv="refresh" content="0;url={link}">', encoding="utf-8")
+    # For the program in BROWSER, `webbrowser` waits until it exits.
+    threading.Thread(target=webbrowser.open, args=[page.as_uri()], daemon=True).start()
+
+
+def _print_link_on_enter(create_link: Callable[[], str]) -> None:
+    """Poll stdin until it ends. A read that blocks would take the answer to a later MFA prompt."""
+    import termios  # Windows has none.
+
+    with suppress(OSError, termios.error):  # The terminal was closed, or `nohup` made stdin unreadable.
+        stdin = sys.stdin.fileno()
+        while True:
+            time.sleep(_POLL_SECONDS)
+            if _is_terminal_busy(stdin) or not select.select([stdin], [], [], 0)[0]:
+                continue
+            if not os.read(stdin, 1024):
+                return
+            _print_link(create_link())
+
+
+def _is_terminal_busy(descriptor: int) -> bool:
+    """Return whether what is typed is meant for the shell or for an MFA prompt."""
+    import termios
+
+    if not os.isatty(descriptor):
+        return False
+    if os.tcgetpgrp(descriptor) != os.getpgrp():
+        return True  # SIGTTIN stops a background job that reads.
+    local_modes = termios.tcgetattr(descriptor)[3]
+    return not local_modes & termios.ECHO  # botocore asks with `getpass`, which turns the echo off.
