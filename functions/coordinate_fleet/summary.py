@@ -45,7 +45,7 @@ from driftwarden.fleet.report.document import (
     UnwatchedItem,
     build_fleet_report,
 )
-from driftwarden.fleet.report.rows import mark_not_scanned
+from driftwarden.fleet.report.rows import add_default_owner, mark_not_scanned
 from driftwarden.fleet.report.unwatched import find_unwatched_accounts, find_unwatched_buckets
 from driftwarden.pages.status import render_fleet_page
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
@@ -81,7 +81,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     members = {member.stack_id: member for member in inventory.members}
 
     rows, previous = load_fleet_rows(bucket, key, members, now)
-    rows = [_add_default_owner(row, members[row.stack_id].owner) for row in rows]
+    rows = [add_default_owner(row, members[row.stack_id].owner) for row in rows]
     rows, waiting = flag_missed_scans(event, bucket, rows, members)
     # A missing scan is no new problem if the stack waits for the next run, or discovery could not list it.
     excused = waiting.union(stack for stack, member in members.items() if member.is_unlisted)
@@ -110,13 +110,6 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     if environment.heartbeat_url and has_scanned and is_scheduled:
         send_heartbeat(environment.heartbeat_url)
     return {"totals": report.totals.model_dump(by_alias=True, mode="json"), "report": key}
-
-
-def _add_default_owner(row: StackRow, owner: str) -> StackRow:
-    """Use the owner that discovery assigned, unless the stack's scan has recorded one."""
-    if row.owner or not owner:
-        return row
-    return row.model_copy(update={"owner": owner})
 
 
 def _build_report(

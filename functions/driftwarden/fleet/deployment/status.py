@@ -5,12 +5,19 @@ A stack that the rule file excludes is no longer scanned, but its last findings 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from typing import Self
 
 from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.formatting.timestamps import format_optional_timestamp, format_time, parse_timestamp
+from driftwarden.core.formatting.timestamps import (
+    EPOCH,
+    format_optional_timestamp,
+    format_time,
+    parse_timestamp,
+)
+from driftwarden.core.model import StackId
 from driftwarden.core.rules.exclusions import Exclusion, find_exclusion
 from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
@@ -22,7 +29,7 @@ from driftwarden.fleet.report.document import (
     UnreadableLocation,
     UnwatchedItem,
 )
-from driftwarden.fleet.report.rows import mark_excluded
+from driftwarden.fleet.report.rows import add_default_owner, mark_excluded, mark_not_scanned
 from driftwarden.reports.storage.keys import RULE_FILE_FACTS, build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -39,26 +46,80 @@ class EstateStatus:
     warnings: list[str] = field(default_factory=list)
 
 
-def load_status(reports: ReportBucket, deployment: Deployment | None, now: datetime) -> EstateStatus:
+@dataclass(frozen=True, slots=True)
+class StatusScope:
+    """What a deployment watches.
+
+    Attributes:
+        stacks: The listed stacks.
+        fleets: The longest time between two runs of each fleet, in minutes, by its name.
+    """
+
+    stacks: frozenset[StackId]
+    fleets: Mapping[str, int]
+
+    @classmethod
+    def from_deployment(cls, deployment: Deployment) -> Self:
+        return cls(
+            frozenset(target.stack_id for target in deployment.list_targets(StackScanTarget)),
+            {fleet.name: fleet.interval_minutes for fleet in deployment.list_targets(FleetScanTarget)},
+        )
+
+    @property
+    def summary_keys(self) -> list[str]:
+        """The key of each fleet's stored report."""
+        return [build_fleet_key(name, "latest.json") for name in self.fleets]
+
+    def is_listed(self, stack: StackId) -> bool:
+        """Return whether a stack is listed, or nested in a listed one."""
+        return not self.stacks.isdisjoint(stack.with_ancestors)
+
+    def find_oldest_run(self, summaries: Mapping[str, FleetReport]) -> datetime:
+        """Return the time up to which every fleet has reported its scans; `EPOCH` if one has no report."""
+        if not self.fleets or any(key not in summaries for key in self.summary_keys):
+            return EPOCH
+        return min(parse_timestamp(summaries[key].generated_at) for key in self.summary_keys)
+
+
+def load_status(
+    reports: ReportBucket,
+    scope: Deployment | StatusScope | None,
+    now: datetime,
+    known: Iterable[StackRow] = (),
+) -> EstateStatus:
     """Load the rows of the listed, discovered and excluded stacks, and the gaps that the fleets found.
 
-    Without a `deployment`, every stack and fleet in the bucket counts as watched.
+    Args:
+        reports: The reports bucket.
+        scope: What is watched. With None, that is every stack and fleet in the bucket.
+        now: The time at which scans count as overdue.
+        known: The unfiltered `rows` of an earlier result. Their histories are read only if they changed.
 
     Raises:
         PublishError: The report storage could not be read.
     """
-    status = EstateStatus()
+    if scope is not None and not isinstance(scope, StatusScope):
+        scope = StatusScope.from_deployment(scope)
     summaries = load_summaries(reports)
-    results = StoredResults(reports)
-    if deployment:
-        fleets = {build_fleet_key(f.name, "latest.json"): f for f in deployment.list_targets(FleetScanTarget)}
-        summaries = {key: summary for key, summary in summaries.items() if key in fleets}
-        status.unreadable += _find_stopped_fleets(fleets, summaries, now)
+    return collect_status(StoredResults(reports), summaries, scope, now, known)
+
+
+def collect_status(
+    results: StoredResults,
+    summaries: Mapping[str, FleetReport],
+    scope: StatusScope | None,
+    now: datetime,
+    known: Iterable[StackRow] = (),
+) -> EstateStatus:
+    """Like `load_status`, for a caller that has the listing, and the fleets' reports by their keys."""
+    status = EstateStatus()
+    if scope:
+        summaries = {key: summary for key, summary in summaries.items() if key in scope.summary_keys}
+        status.unreadable += _find_stopped_fleets(scope, summaries, now)
 
     exclusions = {item.scope: item for summary in summaries.values() for item in summary.exclusions}
     status.exclusions += exclusions.values()
-    cached = [row for summary in summaries.values() for row in summary.stacks]
-    status.rows = _load_rows(results, cached, status.exclusions, deployment, now)
+    status.rows = _load_rows(results, summaries, scope, now, known)
 
     # Several fleets can report the same item.
     status.unreadable += dict.fromkeys(item for summary in summaries.values() for item in summary.unreadable)
@@ -69,40 +130,51 @@ def load_status(reports: ReportBucket, deployment: Deployment | None, now: datet
 
 def _load_rows(
     results: StoredResults,
-    cached: list[StackRow],
-    exclusions: list[Exclusion],
-    deployment: Deployment | None,
+    summaries: Mapping[str, FleetReport],
+    scope: StatusScope | None,
     now: datetime,
+    known: Iterable[StackRow],
 ) -> list[StackRow]:
     """Return a row for each watched or excluded stack, and for any other stack with a recent result."""
-    listed = set()
-    if deployment:
-        listed = {target.stack_id for target in deployment.list_targets(StackScanTarget)}
-    watched = listed | {row.stack_id for row in cached}
+    exclusions = [item for summary in summaries.values() for item in summary.exclusions]
+    reported = {row.stack_id: row for summary in summaries.values() for row in summary.stacks}
+    watched = set(reported).union(scope.stacks if scope else ())
+    oldest_run = scope.find_oldest_run(summaries) if scope and scope.fleets else None
 
     excluded = set()
     recent = set()
     for stack, modified_at in results.modified.items():
-        if stack in watched or listed.intersection(stack.with_ancestors):
+        if stack in watched or (scope and scope.is_listed(stack)):
             watched.add(stack)
         elif find_exclusion(exclusions, stack):
             excluded.add(stack)
-        elif stack.ref.is_placeholder:
+        elif stack.ref.is_placeholder and (oldest_run is None or modified_at <= oldest_run):
             continue  # It has no findings, or its fleet no longer reports them.
-        elif not deployment or now - modified_at < DESTROYED_RETENTION:
+        elif not scope or now - modified_at < DESTROYED_RETENTION:
             # Results outlive their stacks, and no summary caches those of a stack that is no longer watched.
             recent.add(stack)
 
+    # An excluded row has lost its problem and the states of its findings.
+    cached = [*(row for row in known if not row.is_excluded), *reported.values()]
     rows = []
     for row in results.collect_rows(watched | excluded | recent, cached, now):
-        if deployment and row.stack_id in recent and not row.updated_at:
+        if scope and row.stack_id in recent and not row.updated_at:
             continue  # No scan will replace its unusable history, such as one from before an upgrade.
         # An unreadable history keeps its problem, because it may have open findings.
         if row.stack_id in excluded and row.updated_at:
             rows.append(mark_excluded(row))
+        elif row.stack_id in reported:
+            rows.append(_add_fleet_details(row, reported[row.stack_id]))
         else:
             rows.append(row)
     return rows
+
+
+def _add_fleet_details(row: StackRow, reported: StackRow) -> StackRow:
+    """Add what no history has: the owner from discovery, and a missed scan that none has followed."""
+    if reported.problem and row.updated_at <= reported.updated_at:
+        row = mark_not_scanned(row, reported.problem)
+    return add_default_owner(row, reported.owner)
 
 
 def find_unused_rules(reports: ReportBucket, status: EstateStatus) -> Iterator[str]:
@@ -128,14 +200,15 @@ def find_unused_rules(reports: ReportBucket, status: EstateStatus) -> Iterator[s
 
 
 def _find_stopped_fleets(
-    fleets: Mapping[str, FleetScanTarget], summaries: Mapping[str, FleetReport], now: datetime
+    scope: StatusScope, summaries: Mapping[str, FleetReport], now: datetime
 ) -> Iterator[UnreadableLocation]:
-    for key, fleet in fleets.items():
+    for name, interval_minutes in scope.fleets.items():
+        key = build_fleet_key(name, "latest.json")
         problem = "No run has finished"
         if key in summaries:
             last_run = summaries[key].generated_at
-            if now - parse_timestamp(last_run) <= 2 * timedelta(minutes=fleet.interval_minutes):
+            if now - parse_timestamp(last_run) <= 2 * timedelta(minutes=interval_minutes):
                 continue
             problem += f" since {format_time(last_run)}"
         reason = f"{problem}, so stacks may be missing or outdated."
-        yield UnreadableLocation(location=f"fleet {fleet.name}", reason=reason)
+        yield UnreadableLocation(location=f"fleet {name}", reason=reason)
