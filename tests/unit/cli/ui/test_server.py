@@ -1,0 +1,204 @@
+"""The UI's server, in a process of its own, with real sockets and a real terminal."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import signal
+import stat
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection, HTTPResponse
+from pathlib import Path
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+import pytest
+
+from driftwarden.cli.ui.server import open_listener
+from driftwarden.core.errors import UsageError
+from scripts.polling import poll
+
+SERVE = """
+import signal
+from flask import Flask
+from driftwarden.cli.ui.guard import Guard
+from driftwarden.cli.ui.server import open_listener, serve
+
+signal.signal(signal.SIGINT, signal.default_int_handler)  # A background job inherits SIG_IGN.
+with open_listener(None) as listener:
+    guard = Guard(listener.getsockname()[1])
+    app = Flask("sample")
+    # waitress raises an error for this header, and would log the URL.
+    app.add_url_rule(guard.prefix + "/", "fail", lambda: ("", {"Upgrade": "x"}))
+    guard.install(app, "default-src 'none'")
+    serve(app, listener, guard.create_link, opens_browser=True)
+"""
+TAKE_TERMINAL = """
+import fcntl, os, signal, subprocess, sys, termios
+os.setsid()
+fcntl.ioctl(0, termios.TIOCSCTTY, 0)
+"""
+PROMPT_ON_SIGNAL = """
+import getpass, time
+
+class SlowPrompt:
+    def write(self, text):
+        print(text.strip(), flush=True)
+
+    def flush(self):
+        time.sleep(1)  # Another reader has time to take the answer.
+
+signal.signal(signal.SIGUSR1, lambda *_: print(getpass.getpass("MFA code:", SlowPrompt()), flush=True))
+"""
+MOVE_TO_BACKGROUND = """
+foreground = subprocess.Popen(["cat"], stdin=subprocess.PIPE, process_group=0)
+os.tcsetpgrp(0, foreground.pid)
+signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+signal.signal(signal.SIGUSR1, lambda *_: os.tcsetpgrp(0, os.getpgrp()))
+"""
+END_IF_STUCK = "import signal; signal.alarm(120)\n"
+
+
+class Server:
+    """A process that has printed its first link."""
+
+    def __init__(self, process: subprocess.Popen[str]) -> None:
+        self.process = process
+        self.link = self.read_link()
+        assert self.read_line().startswith("The link works once.")
+
+    def read_line(self) -> str:
+        """Return the next line that is not empty."""
+        assert self.process.stdout
+        return next(filter(None, map(str.strip, self.process.stdout)))
+
+    def read_link(self) -> str:
+        return self.read_line().removeprefix("Open ")
+
+    def send(self, url: str, method: str = "GET", headers: dict[str, str] | None = None) -> HTTPResponse:
+        with closing(HTTPConnection(urlsplit(self.link).netloc)) as connection:
+            connection.request(method, urlsplit(url).path, headers=headers or {})
+            response = connection.getresponse()
+            response.read()
+        return response
+
+
+@contextmanager
+def run_server(setup: str = "", stdin: Any = subprocess.DEVNULL, **variables: str) -> Iterator[Server]:
+    """Yield a server. Then check that Ctrl-C stops it, and that it printed nothing more."""
+    with subprocess.Popen(
+        [sys.executable, "-c", END_IF_STUCK + setup + SERVE],
+        env=os.environ | {"BROWSER": "true"} | variables,
+        stdin=stdin,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    ) as process:
+        try:
+            yield Server(process)
+            process.send_signal(signal.SIGINT)
+            assert process.stdout
+            assert (process.stdout.read(), process.wait()) == ("", 0)
+        finally:
+            process.kill()
+
+
+@pytest.fixture
+def terminal() -> Iterator[tuple[int, int]]:
+    keyboard, device = os.openpty()
+    yield keyboard, device
+    os.close(device)
+    os.close(keyboard)
+
+
+def write_browser(program: Path) -> Path:
+    """Write a browser that runs as long as its parent. Return the file in which it records its arguments."""
+    record = program.with_suffix(".txt")
+    record.touch()
+    program.write_text(
+        f'#!/bin/sh\necho "$@" > {shlex.quote(str(record))}\n'
+        "exec >/dev/null 2>&1\nwhile kill -0 $PPID; do sleep 1; done\n"
+    )
+    program.chmod(0o700)
+    return record
+
+
+def test_listens_only_on_the_loopback_address_and_names_a_busy_port() -> None:
+    with open_listener(None) as listener:
+        address, port = listener.getsockname()
+        assert address == "127.0.0.1"
+        with pytest.raises(UsageError, match=f"in use.*{port}.*--port"):
+            open_listener(port)
+
+
+@pytest.mark.slow
+def test_refusals_and_errors_are_not_logged() -> None:
+    with run_server() as server:
+        assert server.send(server.link, headers={"Host": "evil.example"}).status == 403
+        assert server.send("/", "POST", {"Content-Length": "1000000"}).status == 413
+        headers = server.send(server.link).headers
+        assert server.send(headers["Location"], headers={"Cookie": headers["Set-Cookie"]}).status == 500
+
+
+@pytest.mark.slow
+def test_browser_gets_the_link_in_a_private_file_and_does_not_block_the_server(tmp_path: Path) -> None:
+    record = write_browser(tmp_path / "browser")
+    with run_server(BROWSER=str(tmp_path / "browser")) as server:
+        (argument,) = poll(record.read_text, 60).split()
+        page = Path(unquote(argument.removeprefix("file://")))
+
+        assert server.link.rpartition("/")[2] not in argument
+        assert stat.S_IMODE(page.parent.stat().st_mode) == 0o700
+        assert server.link in page.read_text()
+        assert server.send(server.link).status == 303
+    assert not page.parent.exists()
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems always have a display")
+def test_text_mode_browser_is_not_started(tmp_path: Path) -> None:
+    record = write_browser(tmp_path / "www-browser")
+    path = f"{tmp_path}:{os.defpath}"
+    with run_server(BROWSER="", DISPLAY="", WAYLAND_DISPLAY="", TERM="xterm", PATH=path):
+        assert not poll(record.read_text, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "setup",
+    ["import sys; sys.stdin = None", "import os; os.dup2(os.open(os.devnull, os.O_WRONLY), 0)", ""],
+    ids=["closed", "nohup", "empty"],
+)
+def test_serves_without_stdin(setup: str) -> None:
+    with run_server(setup) as server:
+        time.sleep(0.5)  # Lets it try to read.
+        assert server.send(server.link).status == 303
+
+
+@pytest.mark.slow
+def test_enter_prints_a_new_link_unless_it_answers_an_mfa_prompt(terminal: tuple[int, int]) -> None:
+    keyboard, device = terminal
+    with run_server(TAKE_TERMINAL + PROMPT_ON_SIGNAL, device) as server:
+        server.process.send_signal(signal.SIGUSR1)
+        assert server.read_line() == "MFA code:"
+        os.write(keyboard, b"123456\n")
+        assert server.read_line() == "123456"
+
+        os.write(keyboard, b"\n")
+        assert server.send(server.read_link()).status == 303
+
+
+@pytest.mark.slow
+def test_background_job_reads_the_terminal_only_after_it_returns(terminal: tuple[int, int]) -> None:
+    keyboard, device = terminal
+    with run_server(TAKE_TERMINAL + MOVE_TO_BACKGROUND, device) as server:
+        os.write(keyboard, b"\n")
+        time.sleep(0.5)  # Lets it try to read.
+        assert server.send(server.link).status == 303
+
+        server.process.send_signal(signal.SIGUSR1)
+        assert server.send(server.read_link()).status == 303
