@@ -61,11 +61,12 @@ TEST_PATHS = $(filter tests/%,$(ARGS))
 # The unit tests and the main paths need neither the emulator, the CDK nor the IAM simulator.
 SLOW_TEST_PATHS = $(filter-out tests/unit% tests/integration/main_paths%,$(TEST_PATHS))
 
-.PHONY: help setup demo smoke test test-slow test-all test-uncached test-runtime coverage check lint types style wheel dist bench mutants synth deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
+.PHONY: help setup demo demo-ui smoke test test-slow test-all test-uncached test-runtime coverage check lint types style wheel dist bench mutants synth deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
 
 help:
 	@echo 'Without an AWS account:'
 	@echo '  make demo       find, alert on and revert drift on a local AWS emulator'
+	@echo '  make demo-ui    review and respond to drift in your browser, on that emulator'
 	@echo '  make emulator   start that emulator, for docs/tutorial.md'
 	@echo '  make test       run the fast tests'
 	@echo
@@ -119,6 +120,9 @@ FORCE:
 
 demo: $(EMULATOR_SETUP)
 	@$(PY) -m scripts.demo $(ARGS)
+
+demo-ui: $(EMULATOR_SETUP)
+	@exec $(PY) -m scripts.interruptible scripts.demo.ui $(ARGS)
 
 smoke: .tools/.stamp
 	@exec $(PY) -m scripts.smoke --target=$(DRIFTWARDEN_TARGET) $(ARGS)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import shlex
-import subprocess
 import sys
 from collections.abc import Collection
 from pathlib import Path
@@ -14,6 +13,7 @@ from typing import Any, Final
 import click
 
 from driftwarden.gate.documents import RunStatus
+from scripts.demo.cli import run_cli
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.sandbox import STACK, open_ssh, raise_timeout
 from scripts.demo.walkthrough import CheckFailed, Inbox, ProgressPrinter, format_message
@@ -22,7 +22,6 @@ from scripts.emulator.event_history import ALICE, BOB
 from scripts.emulator.sample_stacks import STATE_BUCKET, SampleStacks, Stack
 from scripts.emulator.server import ROOT, Emulator
 
-_CLI: Final = Path(sys.executable).with_name("driftwarden")
 _CONFIGURATION: Final = Path(__file__).with_name("watched-stacks.toml")
 _CDKD_STACK: Final = "Billing"
 _REPORT_LINES: Final = 12
@@ -135,18 +134,7 @@ class Demo:
 
     def _run_command(self, *arguments: str, status: int = 0) -> None:
         self._progress.print_detail(f"$ driftwarden {shlex.join(arguments)}")
-        result = subprocess.run(  # noqa: S603
-            [_CLI, *arguments],
-            env=self._emulator.environment,
-            # In a terminal, `revert approve` would ask a question that the captured output hides.
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            encoding="utf-8",
-            check=False,
-        )
-        if result.returncode != status:
-            output = f"{result.stdout}{result.stderr}"
-            raise CheckFailed(f"The exit status was {result.returncode} instead of {status}:\n{output}")
+        run_cli(self._emulator, *arguments, status=status)
 
 
 @click.command()
@@ -160,9 +148,8 @@ def main(page_folder: Path) -> None:
             Demo(emulator, progress).run(page_folder)
     except CheckFailed as error:
         sys.exit(f"\nThe demo failed. {error}")
-    progress.print_text(
-        "\nTo do this by hand, and to accept, ignore or keep an edit, follow docs/tutorial.md."
-    )
+    progress.print_text("\nTo review and respond to edits in your browser, run `make demo-ui`.")
+    progress.print_text("To do this by hand, and to accept, ignore or keep an edit, follow docs/tutorial.md.")
 
 
 if __name__ == "__main__":

@@ -40,7 +40,9 @@ class SampleStack:
 
     def _deploy(self, action: str, template: Path) -> None:
         client = self._get_client("cloudformation")
-        getattr(client, f"{action}_stack")(StackName=self.name, TemplateBody=read_text(template))
+        getattr(client, f"{action}_stack")(
+            StackName=self.name, TemplateBody=read_text(template), Capabilities=["CAPABILITY_NAMED_IAM"]
+        )
         try:
             client.get_waiter(f"stack_{action}_complete").wait(
                 StackName=self.name, WaiterConfig={"Delay": 2, "MaxAttempts": 300}

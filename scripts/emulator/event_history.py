@@ -17,13 +17,13 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 
 ALICE: Final = "alice@example.com"
 BOB: Final = "bob@example.com"
-_ROLE: Final = "Admin"
+ADMIN_ROLE: Final = "Admin"
 _READ_PREFIXES: Final = ("Describe", "Get", "List")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EditRecorder:
-    """Records successful writes as those of a person who uses the AWS CLI with the role `Admin`.
+    """Records successful writes as those of a role session that uses the AWS CLI.
 
     Attributes:
         person: The name of the role session, such as `alice@example.com`.
@@ -33,6 +33,7 @@ class EditRecorder:
     account: str
     region: str
     person: str
+    role: str = ADMIN_ROLE
 
     def attach(self, client: Any) -> None:
         """Record the writes that a boto3 client makes from now on."""
@@ -42,7 +43,7 @@ class EditRecorder:
     def _record_write(self, parsed: dict[str, Any], model: Any, context: dict[str, Any], **_: Any) -> None:
         if "Error" in parsed or model.name.startswith(_READ_PREFIXES):
             return
-        role = {"type": "Role", "arn": f"arn:aws:iam::{self.account}:role/{_ROLE}"}
+        role = {"type": "Role", "arn": f"arn:aws:iam::{self.account}:role/{self.role}"}
         record = {
             "eventID": str(uuid.uuid4()),
             "eventTime": format_timestamp(datetime.now(UTC)),
@@ -54,7 +55,7 @@ class EditRecorder:
             "userAgent": "aws-cli/2",
             "userIdentity": {
                 "type": "AssumedRole",
-                "arn": f"arn:aws:sts::{self.account}:assumed-role/{_ROLE}/{self.person}",
+                "arn": f"arn:aws:sts::{self.account}:assumed-role/{self.role}/{self.person}",
                 "sessionContext": {"sessionIssuer": role},
             },
             "requestParameters": context["logged_parameters"],

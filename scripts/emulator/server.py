@@ -22,7 +22,7 @@ from typing import Any, Final, NamedTuple
 import boto3
 from botocore.config import Config
 
-from scripts.emulator.event_history import EditRecorder
+from scripts.emulator.event_history import ADMIN_ROLE, EditRecorder
 
 ROOT: Final = Path(__file__).resolve().parents[2]
 PROGRAM: Final = (ROOT / ".emulator" / "bin" / "python", "-P", Path(__file__).with_name("start_emulator.py"))
@@ -107,11 +107,11 @@ class Emulator:
         view.region = region
         return view
 
-    def for_author(self, person: str) -> Emulator:
+    def for_author(self, person: str, role: str = ADMIN_ROLE) -> Emulator:
         """Return a view of this emulator whose clients record their writes in event history as a person's."""
         view = copy.copy(self)
         view._recorder = EditRecorder(
-            endpoint=self.endpoint, account=self.account, region=self.region, person=person
+            endpoint=self.endpoint, account=self.account, region=self.region, person=person, role=role
         )
         return view
 

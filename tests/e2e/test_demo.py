@@ -37,4 +37,5 @@ def test_demo_asks_nothing_and_shows_the_alert_of_the_readme(terminal: int, tmp_
     lines = [*sample.splitlines(), "..."]
     messages = "".join(re.findall(r"^ +\| (.*\n)", result.stdout, re.MULTILINE))
     assert OutputMatcher().match(lines, messages), OutputMatcher().explain_mismatch(lines, messages)
+    assert "make demo-ui" in result.stdout
     assert "VisibilityTimeout" in (tmp_path / "index.html").read_text(encoding="utf-8")

@@ -49,7 +49,7 @@ def test_no_target_splits_the_path_of_the_clone(clone: Path) -> None:
 def test_help_lists_the_targets_for_users_and_the_contributing_page_the_others(clone: Path) -> None:
     text = run_make(clone, "help")
     listed = set(re.findall(r"^  make (\S+)", text, re.MULTILINE))
-    assert listed == {"demo", "test", "emulator", "smoke", "synth", "deploy", "destroy"}
+    assert listed == {"demo", "demo-ui", "test", "emulator", "smoke", "synth", "deploy", "destroy"}
     assert max(map(len, text.splitlines())) <= 80
 
     (targets,) = re.findall(r"^\.PHONY: (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)

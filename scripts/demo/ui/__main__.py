@@ -1,0 +1,37 @@
+"""`make demo-ui`: open `driftwarden ui` on a local AWS emulator. The arguments are those of that command."""
+
+from __future__ import annotations
+
+import signal
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+
+from driftwarden.cli.main import main as run_driftwarden
+from driftwarden.core.errors import DriftwardenError
+from scripts.demo.ui.account import DemoAccount
+from scripts.demo.walkthrough import ProgressPrinter
+from scripts.emulator.server import Emulator
+
+
+def main(arguments: Sequence[str]) -> None:
+    """Serve the UI until interrupted, and then stop the emulator."""
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)
+    progress = ProgressPrinter()
+    with suppress(KeyboardInterrupt), Emulator() as emulator:
+        try:
+            DemoAccount(emulator).create(progress)
+        except DriftwardenError as error:
+            sys.exit(f"\nThe demo failed. {error}")
+
+        progress.print_step("Run `driftwarden ui`")
+        progress.print_detail("Every button works, and changes only the emulator.")
+        progress.print_detail("Here you can approve your own request. On AWS, that needs a second person.")
+        progress.print_text("")
+        with emulator.as_environment():
+            run_driftwarden(["ui", *arguments])
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])

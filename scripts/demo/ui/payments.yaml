@@ -1,0 +1,20 @@
+Resources:
+  Invoices:
+    Type: AWS::S3::Bucket
+    Properties:
+      BucketName: payments-invoices
+      VersioningConfiguration: {Status: Enabled}
+  WorkerRole:
+    Type: AWS::IAM::Role
+    Properties:
+      RoleName: payments-worker
+      AssumeRolePolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - {Effect: Allow, Principal: {Service: lambda.amazonaws.com}, Action: "sts:AssumeRole"}
+      Policies:
+        - PolicyName: read-invoices
+          PolicyDocument:
+            Version: "2012-10-17"
+            Statement:
+              - {Effect: Allow, Action: "s3:GetObject", Resource: "arn:aws:s3:::payments-invoices/*"}
