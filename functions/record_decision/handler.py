@@ -29,7 +29,13 @@ from driftwarden.core.errors import (
 from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
 from driftwarden.gate.documents import ApprovalRequest, Decision, PlanDocument, shorten_id
 from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
-from driftwarden.gate.rules import DecisionRequest, build_already_decided_error, build_decision, matches_plan
+from driftwarden.gate.rules import (
+    DecisionRequest,
+    build_already_decided_error,
+    build_decision,
+    matches_plan,
+    require_reviewed_run,
+)
 from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference, build_run_name
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step, report_rejected_invocation
@@ -44,6 +50,7 @@ _PlanReference = Annotated[
     Field(max_length=200),
     require_format(lambda text: PlanReference.parse(text).is_valid, f"not a plan id. {REFERENCE_ADVICE}"),
 ]
+_RunNumber = Annotated[int, Field(strict=True, ge=1)]
 
 _STALE_TOKEN_CODES: Final = frozenset({"TaskDoesNotExist", "TaskTimedOut", "InvalidToken"})
 _DECISION_USAGE: Final = (
@@ -59,6 +66,7 @@ class DecisionInput(GateEvent):
 
     plan_id: _PlanReference
     decision: Literal["approve", "reject"]
+    number: _RunNumber | None = None
     reason: Reason
     decided_by: Actor | None = None
 
@@ -67,6 +75,7 @@ class CancellationInput(GateEvent):
     """Input of the `revert` state machine that cancels a pending request."""
 
     plan_id: _PlanReference = Field(alias="cancel")
+    number: _RunNumber | None = None
     reason: Reason
     decided_by: Actor | None = Field(alias="requestedBy", default=None)
 
@@ -141,6 +150,7 @@ def _process_decision(
 
     approval = approval_requests[0]
     PlanReference.parse(request.plan_id).require_latest(approval.stack, plan_id, approval.number)
+    require_reviewed_run(approval, request)
     existing = load_decision(plan_id, approval, run, environment)
     if existing.decision and not existing.forgery_error:
         stored = existing.decision
@@ -261,12 +271,7 @@ def add_vote(decision: Decision, run: ExecutionInfo, environment: GateEnvironmen
 
 def _is_genuine(vote: Decision, decision: Decision, run: ExecutionInfo, environment: GateEnvironment) -> bool:
     """Return whether a `decide` execution submitted this vote for this run."""
-    try:
-        submission = environment.verifier.require_execution(vote.execution, environment.decide_arn)
-    except UnverifiedInvocationError:
-        return False
-    is_submitted = environment.verifier.is_submitted_by(vote, submission, run)
-    return is_submitted and vote.run_fields == decision.run_fields and vote.decision == "approve"
+    return vote.run_fields == decision.run_fields and environment.verifier.confirms_vote(vote, run)
 
 
 def load_decision(

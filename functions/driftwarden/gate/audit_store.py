@@ -166,6 +166,13 @@ class AuditStore:
             keys.build_vote_key(decision.plan_id, decision.number, decision.execution), decision
         )
 
+    def get_vote(self, plan_id: str, number: int, execution: str) -> Decision | None:
+        """Return a `decide` execution's approval of a run, or None if it is missing or malformed."""
+        vote, _ = self._load_decision(keys.build_vote_key(plan_id, number, execution))
+        if vote and (vote.plan_id, vote.number, vote.execution) == (plan_id, number, execution):
+            return vote
+        return None
+
     def list_votes(self, plan_id: str, number: int) -> list[Decision]:
         """Return the individual approvals stored for a run, skipping malformed objects."""
         vote_keys = self._list_keys(keys.build_vote_prefix(plan_id, number))

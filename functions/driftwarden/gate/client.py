@@ -7,19 +7,19 @@ import time
 import uuid
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
-from datetime import UTC, timedelta
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.errors import ConfigurationError, GateError, PlanMismatch, UnknownPlan
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, GateError, PlanMismatch, UnknownPlan
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.installation import advise_change
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.fleet.deployment.lookup import find_deployment
+from driftwarden.fleet.deployment.lookup import Deployment, find_deployment
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import (
     Decision,
@@ -28,6 +28,7 @@ from driftwarden.gate.documents import (
     RunOutcome,
     RunStatus,
 )
+from driftwarden.gate.execution_verifier import ExecutionVerifier
 from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope
 from driftwarden.gate.run_names import PlanReference, build_run_name
@@ -87,6 +88,10 @@ class PlanStatus:
     outcome: RunOutcome | None
     request: RequestSummary | None = None
     open_findings: Mapping[str, FindingDetails] = field(default_factory=dict)
+    required_approvals: int | None = None
+    """The setting `approvals` at the time of the request. None if it is unknown."""
+    missing_approvals: int | None = None
+    """The approvals that the run still waits for: 0 once it is decided or has ended, None if unknown."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -106,16 +111,20 @@ class ApprovalClient:
         Raises:
             ConfigurationError: The deployment was not found, or has no approval gate.
         """
-        found = find_deployment(clients, deployment, notify)
-        outputs = found.main.outputs
+        return cls.from_found(find_deployment(clients, deployment, notify))
+
+    @classmethod
+    def from_found(cls, deployment: Deployment) -> ApprovalClient:
+        """Create a client without a request. Raises ConfigurationError if the deployment has no gate."""
+        outputs = deployment.main.outputs
         missing = sorted(name for name in _OUTPUTS.values() if name not in outputs)
         if missing:
             raise ConfigurationError(
-                f"The deployment {deployment} does not allow reverts ({', '.join(missing)} missing). To add "
-                f"it, {advise_change('set `revert` to true')}."
+                f"The deployment {deployment.main.name} does not allow reverts ({', '.join(missing)} "
+                f"missing). To add it, {advise_change('set `revert` to true')}."
             )
         return cls(
-            clients=found.clients,
+            clients=deployment.clients,
             gate_resources=GateResources(**{key: outputs[name] for key, name in _OUTPUTS.items()}),
         )
 
@@ -136,17 +145,22 @@ class ApprovalClient:
         response: dict[str, Any] = self._start_and_wait(self.gate_resources.revert, execution_input)["plan"]
         return response
 
-    def cancel(self, plan_id: str, reason: str) -> dict[str, Any]:
-        """Cancel a pending request and return the execution's output.
+    def cancel(self, plan_id: str, reason: str, *, number: int | None = None) -> dict[str, Any]:
+        """Cancel a pending request and return the execution's output. See `decide` for `number`.
 
         Raises:
             GateError: The execution failed, for example because the plan was already decided.
         """
-        execution_input = {"cancel": plan_id, "reason": reason, "requestedBy": self.clients.caller_arn}
-        return self._start_and_wait(self.gate_resources.revert, execution_input)
+        fields = {"cancel": plan_id, "reason": reason, "requestedBy": self.clients.caller_arn}
+        return self._start_and_wait(self.gate_resources.revert, _add_number(fields, number))
 
-    def decide(self, plan_id: str, decision: DecisionType, *, reason: str) -> dict[str, Any]:
+    def decide(
+        self, plan_id: str, decision: DecisionType, *, reason: str, number: int | None = None
+    ) -> dict[str, Any]:
         """Approve or reject a plan by running the `decide` state machine.
+
+        A repeated request has the same plan id. With `number`, the recorder refuses the decision unless that
+        run is the latest.
 
         Returns:
             The execution's output. `missing` is the number of approvals still required.
@@ -154,7 +168,7 @@ class ApprovalClient:
         Raises:
             GateError: The decision was not accepted.
         """
-        fields = {"planId": plan_id, "decision": decision, "reason": reason}
+        fields = _add_number({"planId": plan_id, "decision": decision, "reason": reason}, number)
         return self._start_and_wait(
             self.gate_resources.decide, {**fields, "decidedBy": self.clients.caller_arn}
         )
@@ -254,7 +268,7 @@ class ApprovalClient:
         failure = ""
         if run.get("error") or run.get("cause"):
             failure = _get_failure_cause(run)
-        return PlanStatus(
+        plan_status = PlanStatus(
             plan=plan,
             number=number,
             execution=run["executionArn"],
@@ -264,7 +278,52 @@ class ApprovalClient:
             outcome=audit_store.get_outcome(plan.plan.ref, build_run_id(plan_id, number)),
             request=self._summarize(run),
             open_findings=open_findings,
+            required_approvals=_get_required_approvals(run),
         )
+        return replace(plan_status, missing_approvals=self._count_missing(audit_store, plan_status))
+
+    def _count_missing(self, store: AuditStore, plan_status: PlanStatus) -> int | None:
+        if plan_status.decision or plan_status.outcome or plan_status.status != "RUNNING":
+            return 0
+        if plan_status.request and plan_status.request.status == RunStatus.EXPIRED:
+            return 0
+        required = plan_status.required_approvals
+        if required is None or required == 1:  # A single approval is stored as the decision.
+            return required
+        try:
+            votes = self._count_votes(store, plan_status)
+        except DriftwardenError:
+            return None  # The plan can be reviewed and decided without the count.
+        if votes >= required:
+            return None  # The decision is being stored, or the setting was raised after the request.
+        return required - votes
+
+    def _count_votes(self, store: AuditStore, plan_status: PlanStatus) -> int:
+        """Count as the recorder does. People cannot list the votes, so find them by their executions."""
+        machines = self.gate_resources
+        verifier = ExecutionVerifier(
+            clients=self.clients, revert_arn=machines.revert, decide_arn=machines.decide, sleep=self.sleep
+        )
+        run = verifier.require_execution(plan_status.execution, machines.run)
+
+        def has_voted(execution: str) -> bool:
+            vote = store.get_vote(plan_status.plan.plan_id, plan_status.number, execution)
+            return vote is not None and verifier.confirms_vote(vote, run)
+
+        return sum(map_concurrently(has_voted, self._list_decide_executions(run.started_at), _CONCURRENCY))
+
+    def _list_decide_executions(self, since: datetime) -> set[str]:
+        paginator = self.clients.retrying_client("stepfunctions").get_paginator("list_executions")
+        machine = self.gate_resources.decide
+        arns: set[str] = set()
+        with wrap_aws_errors(GateError, f"The executions of {machine} could not be listed"):
+            for page in paginator.paginate(stateMachineArn=machine):
+                executions = page["executions"]
+                arns.update(item["executionArn"] for item in executions if item["startDate"] >= since)
+                # The most recent come first, and ended ones are sorted by their end (ListExecutions).
+                if any(item.get("stopDate", since) < since for item in executions):
+                    break
+        return arns
 
     def _find_run(self, plan: PlanDocument, number: int) -> dict[str, Any]:
         """Describe a run of the plan, or return {} if there is none."""
@@ -303,6 +362,19 @@ class ApprovalClient:
                 return dict(client.describe_execution(executionArn=execution))
             except client.exceptions.ExecutionDoesNotExist:
                 return {}
+
+
+def _add_number(fields: dict[str, Any], number: int | None) -> dict[str, Any]:
+    if number is None:
+        return fields
+    return {**fields, "number": number}
+
+
+def _get_required_approvals(run: Mapping[str, Any]) -> int | None:
+    match json.loads(run.get("input", "{}")):
+        case {"review": {"requiredApprovals": int(required)}} if required > 0:
+            return required
+    return None
 
 
 def _get_failure_cause(description: Mapping[str, Any]) -> str:

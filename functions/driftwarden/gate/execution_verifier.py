@@ -162,6 +162,14 @@ class ExecutionVerifier:
             return matches_decide_input(decision, submission.input)
         return matches_cancel_input(decision, submission.input)
 
+    def confirms_vote(self, vote: Decision, run: ExecutionInfo) -> bool:
+        """Return whether a `decide` execution submitted a stored approval after `run` had started."""
+        try:
+            submission = self.require_execution(vote.execution, self.decide_arn)
+        except UnverifiedInvocationError:
+            return False
+        return vote.decision == "approve" and self.is_submitted_by(vote, submission, run)
+
     def verify_parent(self, run: ExecutionInfo) -> None:
         """Check that a `revert` execution started this run with exactly this name and input.
 

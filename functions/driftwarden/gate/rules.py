@@ -60,11 +60,22 @@ class DecisionRequest:
     reason: str
     decided_by: str | None
     execution: str
+    number: int | None = None
+    """The run that the caller reviewed. None stands for the latest."""
 
 
 def is_expired(approval: ApprovalRequest, now: datetime) -> bool:
     """Return whether the approval deadline has passed."""
     return format_timestamp(now) >= approval.expires_at
+
+
+def require_reviewed_run(approval: ApprovalRequest, request: DecisionRequest) -> None:
+    """Raise UnknownPlan if a decision is for another run. A repeated request has the same plan id."""
+    if request.number not in (None, approval.number):
+        raise UnknownPlan(
+            f"Request {request.number} is not the latest for plan {shorten_id(approval.plan_id)}; nothing "
+            f"was changed. Review request {approval.number}, and decide again."
+        )
 
 
 def build_decision(
@@ -115,20 +126,23 @@ def build_decision(
 
 def matches_decide_input(decision: Decision, execution_input: Mapping[str, Any]) -> bool:
     """Return whether the input of a `decide` execution submits a stored approval or rejection."""
-    if not _names_plan(str(execution_input.get("planId")), decision):
+    if not _names_run(execution_input, "planId", decision):
         return False
     # The recorder refuses any other field, which could be meant to narrow the approval.
-    is_valid = execution_input.keys() <= {"planId", "decision", "reason", "decidedBy"}
+    is_valid = execution_input.keys() <= {"planId", "number", "decision", "reason", "decidedBy"}
     return is_valid and execution_input.get("decision") == decision.decision and decision.decision != "cancel"
 
 
 def matches_cancel_input(decision: Decision, execution_input: Mapping[str, Any]) -> bool:
     """Return whether the input of a `revert` execution, which may only cancel, submits a stored decision."""
-    return _names_plan(str(execution_input.get("cancel")), decision) and decision.decision == "cancel"
+    return _names_run(execution_input, "cancel", decision) and decision.decision == "cancel"
 
 
-def _names_plan(text: str, decision: Decision) -> bool:
-    return PlanReference.parse(text).matches(decision.stack, decision.plan_id, decision.number)
+def _names_run(execution_input: Mapping[str, Any], plan_field: str, decision: Decision) -> bool:
+    if execution_input.get("number") not in (None, decision.number):
+        return False
+    reference = PlanReference.parse(str(execution_input.get(plan_field)))
+    return reference.matches(decision.stack, decision.plan_id, decision.number)
 
 
 def matches_plan(decision: Decision, plan: PlanDocument) -> bool:

@@ -6,6 +6,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.findings.log.description import describe_execution
@@ -88,11 +89,28 @@ def render_requests(requests: Sequence[RequestSummary]) -> Iterator[str]:
         yield "No revert was requested in the last 90 days."
 
 
+def describe_approvals(plan_status: PlanStatus) -> str:
+    """Return a sentence that says how many approvals are missing, or "" if no run waits for any."""
+    required = plan_status.required_approvals
+    missing = plan_status.missing_approvals
+    if not plan_status.number or missing == 0:
+        return ""
+    if required is None:
+        return "The number of missing approvals is unknown."
+    if missing is None:
+        return f"It needs {format_count(required, 'approval')}, and the number still missing is unknown."
+    if missing == required:
+        return f"It needs {format_count(required, 'approval')}."
+    return f"It has {required - missing} of {required} approvals, and needs {missing} more."
+
+
 def _render_run(plan_status: PlanStatus) -> Iterator[str]:
     if not plan_status.number:
         yield "Approval was not requested for this plan."
         return
     yield f"Run {plan_status.number}: {_describe_status(plan_status)}"
+    if approvals := describe_approvals(plan_status):
+        yield f"  {approvals}"
     failure = plan_status.failure
     if plan_status.outcome and plan_status.outcome.error:
         failure = plan_status.outcome.error

@@ -21,6 +21,7 @@ from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.client import ApprovalClient, GateResources, PlanStatus
 from driftwarden.gate.documents import Decision, RunOutcome
 from driftwarden.gate.expiry import EndedFindings
+from driftwarden.gate.rules import matches_cancel_input, matches_decide_input
 from driftwarden.gate.run_names import build_run_name
 from tests.support.gate.builders import (
     make_decision,
@@ -278,3 +279,18 @@ def test_execution_whose_input_is_no_request_is_not_listed() -> None:
     service.describe_execution.return_value = {"status": "RUNNING", "startDate": NOW, "input": "{}"}
     client = ApprovalClient(clients=clients, gate_resources=GateResources(reports="reports", **MACHINES))
     assert client.list_requests() == []
+
+
+def test_input_with_a_number_confirms_only_that_run(
+    make_client: Callable[[FakeService], ApprovalClient],
+) -> None:
+    service = FakeService(status="SUCCEEDED", output="{}")
+    make_client(service).decide(PLAN.plan_id, "approve", reason="fine", number=2)
+    make_client(service).cancel(PLAN.plan_id, "not needed", number=2)
+    (_, approval), (_, cancellation) = service.started
+    assert (approval["planId"], cancellation["cancel"]) == (PLAN.plan_id, PLAN.plan_id)
+    for number, matches in ((1, False), (2, True)):
+        approved = make_decision(plan_id=PLAN.plan_id, number=number)
+        assert matches_decide_input(approved, approval) is matches
+        cancelled = approved.model_copy(update={"decision": "cancel"})
+        assert matches_cancel_input(cancelled, cancellation) is matches

@@ -44,7 +44,7 @@ class Recorder:
         self.environment = Mock(approvals=case["approvals"], four_eyes=case["four_eyes"])
         self.environment.audit_store.expand_plan_id.return_value = "plan"
         self.environment.audit_store.get_ended_findings.return_value.is_expired = case["is_expired"]
-        self._request = Mock(decision=case["verb"], execution="caller")
+        self._request = Mock(decision=case["verb"], execution="caller", number=None)
         self._caller = Mock(started_at=case["started_at"])
         replacements = {
             "PlanReference": Mock(),

@@ -86,7 +86,9 @@ def approve_plan(options: DecisionOptions) -> int:
         gate.out.print_line("No decision was sent.")
         return FAILED
 
-    response = gate.client.decide(plan_status.plan.plan_id, "approve", reason=options.reason)
+    # Without a run, the recorder says that no approval is pending.
+    number = plan_status.number or None
+    response = gate.client.decide(plan_status.plan.plan_id, "approve", reason=options.reason, number=number)
     message = "Approved."
     if response["missing"]:
         message += f" It needs {format_count(response['missing'], 'more approval')}."
