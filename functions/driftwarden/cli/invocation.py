@@ -69,7 +69,7 @@ class Invocation:
             self._problem_output.warn(text)
 
     def print_exception(self, error: Exception) -> None:
-        self._problem_output.print_error(*_describe_error(error))
+        self._problem_output.print_error(*describe_error(error))
 
     @cached_property
     def _problem_output(self) -> ConsoleOutput:
@@ -78,7 +78,7 @@ class Invocation:
         return ConsoleOutput(json=False, redactor=self.redactor)
 
 
-def _describe_error(error: Exception) -> Sequence[str]:
+def describe_error(error: Exception) -> Sequence[str]:
     """Return the lines to print. They never include a traceback, which could contain a secret."""
     if isinstance(error, click.ClickException):
         return [line.strip() for line in error.format_message().splitlines()]

@@ -22,6 +22,7 @@ from click.core import ParameterSource
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import DriftwardenError, UsageError
+from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import REGION_PATTERN, SeverityLevel, SourceKind
 from driftwarden.core.stack_query import ALL_REGIONS
 
@@ -223,12 +224,37 @@ def parse_expiry(context: click.Context, parameter: click.Parameter, value: str 
     if value is None:
         return ""
     try:
-        day = date.fromisoformat(value)
+        return normalize_expiry(value)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
+def normalize_expiry(text: str) -> str:
+    """Return a day as YYYY-MM-DD. Raises ValueError if it is invalid, or has ended in UTC."""
+    try:
+        day = date.fromisoformat(text)
     except ValueError:
-        raise click.BadParameter("use a date such as 2030-01-31.") from None
+        raise ValueError("use a date such as 2030-01-31.") from None
     if day < datetime.now(UTC).date():
-        raise click.BadParameter("the date is in the past.")
+        raise ValueError("the date is in the past.")
     return day.isoformat()
+
+
+def check_acceptance_reason(reason: str, *, is_rule: bool, hint: str = "") -> None:
+    """Raise UsageError if an acceptance cannot have this reason. `hint` says where to enter one."""
+    if not reason.strip():
+        raise UsageError(f"Say why the change stays{hint}.")
+    if is_rule and not has_readable_text(reason):
+        raise UsageError("--reason is too short for a rule. Say in words why the change stays.")
+
+
+def require_rule_reason(reason: str, *, by: str, hint: str = "") -> str:
+    """Return the reason to write into a rule, or raise UsageError. `hint` says where to enter one."""
+    if by and not reason:
+        return "managed by another tool"
+    if not has_readable_text(reason):
+        raise UsageError(f"Say why the change is expected, in words{hint}.")
+    return reason
 
 
 names_argument = click.argument("names", nargs=-1, metavar="[STACK|ID|ACCOUNT]...")

@@ -16,7 +16,13 @@ from driftwarden.cli.cdk_json import read_state_bucket
 from driftwarden.cli.command_line import advise_on_region
 from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.invocation import get_invocation
-from driftwarden.cli.options import ConnectionOptions, ControlOptions, DriftAction, ScannerDataOptions
+from driftwarden.cli.options import (
+    ConnectionOptions,
+    ControlOptions,
+    DriftAction,
+    ScannerDataOptions,
+    list_scan_arguments,
+)
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError
@@ -39,13 +45,14 @@ class StateLocation(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CommandSession:
-    """What the steps of one command share. `create_session` builds it.
+    """What the steps of one command share. `build_session` builds it.
 
     Attributes:
         store: The stacks of one source. It starts as cdkd; `StackSearch.open_session` selects the other.
         regions: The values of a repeatable `--stack-region`, or None if the command has no such option.
         ignore_file: A local rule file to use instead of the stored one.
         is_bucket_from_file: Whether `cdk.json` supplied `options.state_bucket`.
+        scan_arguments: The options that a suggested command must repeat, such as `--profile=prod`.
         ownership: How other stacks are read. It depends on `action`, so a revert needs its own session.
         limits: API rate limits shared by all scans of the account.
     """
@@ -60,6 +67,7 @@ class CommandSession:
     ignore_file: Path | None
     action: DriftAction
     is_bucket_from_file: bool = False
+    scan_arguments: Sequence[str] = ()
     ownership: OwnershipOptions = field(default_factory=OwnershipOptions)
     limits: RateLimiter = field(default_factory=RateLimiter)
 
@@ -133,6 +141,35 @@ def create_session(
         accounts.append(caller_clients)
     deployment = DeploymentLookup(deployment_name, accounts, out.print_note, trusts_absence)
 
+    session = build_session(
+        options,
+        clients=clients,
+        out=out,
+        redactor=invocation.redactor,
+        deployment=deployment,
+        action=action,
+        ignore_file=ignore_file,
+        scan_arguments=list_scan_arguments(),
+    )
+    return replace(session, regions=regions, is_bucket_from_file=bool(file_bucket))
+
+
+def build_session(
+    options: ConnectionOptions,
+    *,
+    clients: Clients,
+    out: ConsoleOutput,
+    redactor: Redactor,
+    deployment: DeploymentLookup,
+    action: DriftAction = DriftAction.REPORT,
+    ignore_file: Path | None = None,
+    scan_arguments: Sequence[str] = (),
+) -> CommandSession:
+    """Build a session without click's context, a terminal or a request to AWS.
+
+    `clients` must already use the profile and the role of `options`, and `out` must use `redactor`. See
+    `CommandSession` and `create_session` for the other arguments.
+    """
     ownership = _build_ownership_options(
         action, clients, deployment, _get_reports_bucket(options), out.print_note
     )
@@ -147,13 +184,13 @@ def create_session(
         options=options,
         store=store,
         clients=clients,
-        redactor=invocation.redactor,
+        redactor=redactor,
         out=out,
         deployment=deployment,
-        regions=regions,
+        regions=None,
         ignore_file=ignore_file,
         action=action,
-        is_bucket_from_file=bool(file_bucket),
+        scan_arguments=scan_arguments,
         ownership=ownership,
     )
 

@@ -10,9 +10,9 @@ from functools import cache, partial
 from typing import Final, TypeVar
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import ConfigurationError, StateBucketError, StateError
+from driftwarden.core.errors import ConfigurationError, StateBucketError, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri
-from driftwarden.core.model import PropertyPath, SourceKind, StackRef, StackState
+from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.core.rules.authors import append_authors, attach_authors
 from driftwarden.core.rules.rule_file import RuleAuthor, RuleFile, parse_rule_file
 from driftwarden.core.text_files import convert_to_utf8, decode_text
@@ -198,12 +198,26 @@ class ControlStore:
         key = self._keys.build_acceptances_key(ref)
         update_acceptances(self.bucket, key, stack_arn, partial(merge_entries, added=added))
 
-    def remove_acceptance(self, ref: StackRef, stack_arn: str, logical_id: str, path: PropertyPath) -> None:
-        """Delete a resource's acceptance at a path. Raises like `update_acceptances`."""
+    def remove_acceptances(
+        self, ref: StackRef, stack_arn: str, removed: Sequence[tuple[str, AcceptanceEntry]]
+    ) -> None:
+        """Delete acceptances, each given with its logical id, in one write.
+
+        Raises:
+            StateConflict: One of them has been replaced or deleted, so none is deleted.
+            StateError: See `update_acceptances`.
+        """
 
         def remove(current: ResourceEntries) -> ResourceEntries:
-            kept = [entry for entry in current.get(logical_id, ()) if entry.path != path]
-            return current | {logical_id: kept}
+            kept = dict(current)
+            for logical_id, entry in removed:
+                if entry not in current.get(logical_id, ()):
+                    raise StateConflict(
+                        f"The acceptance of {logical_id} has changed since it was shown, so nothing was "
+                        f"withdrawn in stack {ref.name}. Review it again."
+                    )
+                kept[logical_id] = [other for other in kept[logical_id] if other.path != entry.path]
+            return kept
 
         update_acceptances(self.bucket, self._keys.build_acceptances_key(ref), stack_arn, remove)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cache, partial
@@ -81,35 +81,66 @@ def find_finding(
     Raises:
         PublishError: The bucket could not be read.
     """
+    stack = find_finding_stack(session, bucket, target, resource)
+    if bucket is None:
+        return StoredFinding(stack)
+    return load_stored_finding(session, bucket, stack, resource or target)
+
+
+def find_finding_stack(
+    session: CommandSession, bucket: ReportBucket | None, target: str, resource: str = ""
+) -> StackId:
+    """Like `find_finding`, but return only the stack."""
     stack = None
     if bucket and is_finding_id(target):
         stack = find_stack([target], bucket.list_stacks(HISTORIES))
     if stack is None:
         ref = find_resource_stack(StackSearch(session, [target, resource]), target, resource)
         stack = StackId.from_ref(ref, session.clients.account_id)
-    if bucket is None:
-        return StoredFinding(stack)
-    return load_stored_finding(session, bucket, stack, resource or target)
+    return stack
 
 
 def load_stored_finding(
     session: CommandSession, bucket: ReportBucket, stack: StackId, name: str
 ) -> StoredFinding:
     """Return what `bucket` has of a stack, and of the finding if `name` is an id. Raises PublishError."""
+    stored = load_stored_stack(session, bucket, stack)
+    if stored.history and (tracked := _find_tracked(stored.history, name)):
+        return _add_finding(stored, tracked, partial(load_report_at, bucket, stack))
+    return stored
+
+
+def load_stored_stack(session: CommandSession, bucket: ReportBucket, stack: StackId) -> StoredFinding:
+    """Return a stack's history and latest report. Raises PublishError."""
     stored = load_supported_history(bucket, stack)
     if stored.error:
         session.out.warn(f"the record of earlier findings {stored.error}. It is shown as empty.")
-    history = stored.content
-    tracked = _find_tracked(history, name)
+    return StoredFinding(stack, stored.content, load_latest_report(bucket, stack))
 
-    stack_data = StoredFinding(stack, history, load_latest_report(bucket, stack))
-    if tracked is None:
-        return stack_data
-    return _add_finding(stack_data, tracked, partial(load_report_at, bucket, stack))
+
+def list_stored_findings(
+    session: CommandSession, bucket: ReportBucket, stack: StackId, ids: Iterable[str]
+) -> list[StoredFinding]:
+    """Return a stack's open, suppressed or ended findings with these complete ids, without a scan.
+
+    They are in the order of `ids`. An id that the history lacks is left out. Raises PublishError.
+    """
+    return list(select_findings(bucket, load_stored_stack(session, bucket, stack), ids).values())
+
+
+def select_findings(
+    bucket: ReportBucket, stored: StoredFinding, ids: Iterable[str]
+) -> dict[str, StoredFinding]:
+    """Return findings of a stack that `load_stored_stack` has loaded, by id. Raises PublishError."""
+    if stored.history is None:
+        return {}
+    known = stored.history.findings_by_id
+    load_report = cache(partial(load_report_at, bucket, stored.stack))
+    return {name: _add_finding(stored, known[name], load_report) for name in ids if name in known}
 
 
 def list_open_findings(bucket: ReportBucket, stored: StoredFinding) -> list[StoredFinding]:
-    """Return the open findings of a stack that `load_stored_finding` has loaded. Raises PublishError."""
+    """Return the open findings of a stack that `load_stored_stack` has loaded. Raises PublishError."""
     if stored.history is None or stored.history.destroyed_at:
         return []
     load_report = cache(partial(load_report_at, bucket, stored.stack))

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from itertools import chain
 from typing import Final
 
-from driftwarden.cli.lookup.scanner_data import require_reports_bucket
-from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.session import CommandSession
-from driftwarden.core.advice import format_cli_command, format_stack_command
+from driftwarden.core.advice import format_stack_command
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DeploymentNotFound, DriftwardenError, StackNotWatched
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
-from driftwarden.findings.storage.store import load_history
+from driftwarden.fleet.deployment.lookup import Deployment
 from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.fleet.deployment.watched import WatchedStacks
 
@@ -34,11 +32,11 @@ def rescan_stacks(session: CommandSession, stacks: Iterable[StackId]) -> list[St
 
     def scan(stack: StackId) -> bool:
         try:
-            problem = invoke_scanner(deployment, find_stack_scanner(watched, stack)).get("skipped")
+            problem = run_scanner(deployment, watched, stack)
         except StackNotWatched:
             return False
         except DriftwardenError as error:
-            problem = error
+            problem = str(error)
         if problem:
             command = format_stack_command(session.deployment.name, "scan", stack)
             session.out.warn(f"`status` shows this after the next scan, or after `{command}`. {problem}")
@@ -50,13 +48,7 @@ def rescan_stacks(session: CommandSession, stacks: Iterable[StackId]) -> list[St
     return list(chain.from_iterable(scanned))
 
 
-def confirm_hidden(session: CommandSession, findings: Sequence[SelectedFinding]) -> None:
-    """Run the scanners of findings that were just accepted or ignored, and warn of each that stays open."""
-    by_stack = group_by(findings, lambda item: item.stack)
-    for stack in rescan_stacks(session, by_stack):
-        history = load_history(require_reports_bucket(session), stack).content
-        open_ids = set(map(history.get_id, history.open_findings))
-        for item in by_stack[stack]:
-            if item.id in open_ids:
-                command = format_cli_command(session.deployment.name, "explain", item.id)
-                session.out.warn(f"{item.location} is still open. `{command}` shows its present value.")
+def run_scanner(deployment: Deployment, watched: WatchedStacks, stack: StackId) -> str:
+    """Run a stack's scanner, and return why it skipped the stack, or "". Raises DriftwardenError."""
+    reason: str = invoke_scanner(deployment, find_stack_scanner(watched, stack)).get("skipped", "")
+    return reason

@@ -6,9 +6,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Final
 
 from driftwarden.cli.lookup.findings import StoredFinding
-from driftwarden.cli.lookup.rule_file import get_rule_file_body, print_change, save_rule_file
+from driftwarden.cli.lookup.rule_file import diff_rule_files, get_rule_file_body, save_rule_file
 from driftwarden.cli.lookup.rule_matching import hides_finding, matches_location
 from driftwarden.cli.lookup.selection import SelectedFinding, require_own_account
 from driftwarden.cli.lookup.sources import locate_control_bucket, switch_source
@@ -16,7 +17,6 @@ from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import NAME_DEPLOYMENT, PROPOSED_RULE_FILE
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.findings import Finding
-from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.rule_file import parse_rule_file
@@ -24,6 +24,8 @@ from driftwarden.core.text_files import decode_text, read_text, replace_text
 from driftwarden.keep.values.eligibility import has_opaque_variable
 from driftwarden.reports.rule_text import append_rule, remove_ignore_rules
 from driftwarden.state.control import ControlStore, open_control_store
+
+LOCAL_RULE_NOTE: Final = "A rule applies in every account and region that you scan with this file."
 
 
 class RuleFileDraft:
@@ -82,16 +84,14 @@ class RuleFileDraft:
         self._new = remove_ignore_rules(self._old, removed)
         return removed
 
-    def preview(self, session: CommandSession) -> None:
-        """Print the change. Raises ConfigurationError if it would make the file invalid."""
+    def build_diff(self) -> list[str]:
+        """Return the unified diff. Raises ConfigurationError if the change would make the file invalid."""
         try:
             self._parse(self._new)
         except ConfigurationError as error:
             problem = "The file's layout does not allow another [[ignore]] table. Add the rule by hand."
             raise ConfigurationError(problem, *error.lines) from error
-        print_change(session, self._old.encode(), self._new.encode())
-        if session.ignore_file and len(self._new) > len(self._old):
-            session.out.print_line("A rule applies in every account and region that you scan with this file.")
+        return diff_rule_files(self._old.encode(), self._new.encode())
 
     def save(self) -> None:
         """Write the change. Raises DriftwardenError if that fails, or if the file has changed meanwhile."""
@@ -165,8 +165,6 @@ def could_be_credential(finding: Finding) -> bool:
     return has_opaque_variable(finding.resource_type, finding.path, finding.expected, finding.live)
 
 
-def format_credential_caution(item: SelectedFinding) -> StyledLine:
+def format_credential_caution(item: SelectedFinding) -> str:
     """Return what the preview says before such a value is written to a local file."""
-    return StyledLine(
-        f"The value of {item.location} could be a credential. If it is, keep this file out of git.", "warn"
-    )
+    return f"The value of {item.location} could be a credential. If it is, keep this file out of git."

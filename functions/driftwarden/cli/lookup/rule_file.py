@@ -6,7 +6,7 @@ deployment's control bucket, and those of cdkd stacks are in cdkd's state bucket
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
 from difflib import unified_diff
 from pathlib import Path
@@ -80,12 +80,16 @@ def open_rule_file(session: CommandSession, kind: SourceKind) -> ControlStore:
     return open_control_store(deployment.clients, deployment.get_output(CONTROL_OUTPUT))
 
 
-def print_change(session: CommandSession, old: bytes, new: bytes) -> None:
-    """Print the difference between two versions of the file."""
+def diff_rule_files(old: bytes, new: bytes) -> list[str]:
+    """Return the unified diff of two versions of the file, without the file header."""
     before = old.decode(errors="replace").splitlines()
     after = new.decode(errors="replace").splitlines()
-    diff = list(unified_diff(before, after, lineterm="", n=2))
-    for line in diff[_DIFF_HEADER_LINES:]:
+    return list(unified_diff(before, after, lineterm="", n=2))[_DIFF_HEADER_LINES:]
+
+
+def print_diff(session: CommandSession, diff: Iterable[str]) -> None:
+    """Print the result of `diff_rule_files`."""
+    for line in diff:
         style = _DIFF_STYLES.get(line[0], "dim")
         session.out.print_lines([StyledLine(line, style, may_wrap=False)])
 

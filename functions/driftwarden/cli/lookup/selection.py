@@ -15,9 +15,10 @@ from typing import NamedTuple
 from driftwarden.aws.error_codes import is_denied
 from driftwarden.cli.lookup.findings import (
     StoredFinding,
-    find_finding,
+    find_finding_stack,
     list_open_findings,
-    load_stored_finding,
+    load_stored_stack,
+    select_findings,
 )
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
@@ -159,10 +160,8 @@ class FindingSelector:
         ids = [name for name in dict.fromkeys(names) if is_finding_id(name)]
         for finding_id in ids:
             require_full_id(finding_id)
-        for first, *others in group_by(ids, lambda text: text.partition("-")[0]).values():
-            stored = find_finding(self._session, self.reports, first)
-            targets.append(Target(stored, first))
-            targets += [Target(self._load_stored(stored.stack, text), text) for text in others]
+        for group in group_by(ids, lambda text: text.partition("-")[0]).values():
+            targets += self._locate_ids(group)
 
         stacks = [stack for name in names if name not in ids for stack in self._find_stacks(name)]
         return targets + [
@@ -212,10 +211,18 @@ class FindingSelector:
             self._session.out.warn(str(item))
         return remaining
 
-    def _load_stored(self, stack: StackId, finding_id: str = "") -> StoredFinding:
+    def _locate_ids(self, ids: Sequence[str]) -> list[Target]:
+        """Return the targets of one stack's ids."""
+        stored = self._load_stored(find_finding_stack(self._session, self.reports, ids[0]))
+        found = {}
+        if self.reports:
+            found = select_findings(self.reports, stored, ids)
+        return [Target(found.get(finding_id, stored), finding_id) for finding_id in ids]
+
+    def _load_stored(self, stack: StackId) -> StoredFinding:
         if self.reports is None:
             return StoredFinding(stack)
-        return load_stored_finding(self._session, self.reports, stack, finding_id)
+        return load_stored_stack(self._session, self.reports, stack)
 
     def _find_stacks(self, name: str) -> list[StackId]:
         """Search the stacks that scanners have reported, in any account, and then those of this account."""

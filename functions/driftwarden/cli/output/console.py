@@ -52,6 +52,7 @@ class ConsoleOutput:
 
     With `json`, text goes to stderr. With `is_quiet`, text is dropped and only documents are written.
     `printed` has the notes and warnings that are not printed again. Several commands can share it.
+    With `console`, all text goes there instead of to stdout and stderr.
     """
 
     def __init__(
@@ -62,16 +63,17 @@ class ConsoleOutput:
         on_confirm: Callable[[], None] | None = None,
         is_quiet: bool = False,
         printed: set[str] | None = None,
+        console: Console | None = None,
     ) -> None:
         self.json = json
         self._is_quiet = is_quiet
         self._on_confirm = on_confirm
         self.verbose = False
         self._redactor = redactor
-        self._stderr = _create_console(sys.stderr)
+        self._stderr = console or _create_console(sys.stderr)
         self._text_console = self._stderr
         if not json:
-            self._text_console = _create_console(sys.stdout)
+            self._text_console = console or _create_console(sys.stdout)
         self._bar: Progress | None = None
         self._lock = threading.RLock()
         self._printed: set[str] = set()

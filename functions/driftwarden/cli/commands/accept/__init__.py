@@ -9,6 +9,7 @@ import click
 from driftwarden.cli.help import DocumentedCommand
 from driftwarden.cli.options import (
     ResponseOptions,
+    check_acceptance_reason,
     pass_options,
     region_filter_option,
     response_options,
@@ -16,7 +17,6 @@ from driftwarden.cli.options import (
 )
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import require_full_id
-from driftwarden.core.formatting.sanitize import has_readable_text
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -35,10 +35,8 @@ class AcceptOptions(ResponseOptions):
                     f"To accept {name}, name only its finding's id. `driftwarden status` and "
                     "`driftwarden drift` print the ids."
                 )
-        if not self.withdraw and not self.reason.strip():
-            raise UsageError("Say why the change stays: add --reason TEXT.")
-        if self.ignore_file and not self.withdraw and not has_readable_text(self.reason):
-            raise UsageError("--reason is too short for a rule. Say in words why the change stays.")
+        if not self.withdraw:
+            check_acceptance_reason(self.reason, is_rule=bool(self.ignore_file), hint=": add --reason TEXT")
         if self.withdraw and self.expires:
             raise UsageError("--withdraw cannot be combined with --expires.")
         if self.withdraw:

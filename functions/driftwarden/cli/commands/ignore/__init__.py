@@ -14,11 +14,11 @@ from driftwarden.cli.options import (
     parse_severity,
     pass_options,
     reports_option,
+    require_rule_reason,
     response_options,
 )
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import require_full_id
-from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import SeverityLevel
 
 
@@ -46,17 +46,10 @@ class IgnoreOptions(ResponseOptions):
             )
         if self.stack_pattern and not self.by:
             raise UsageError("--stack widens the rule of --by. Add --by, or use --all-stacks.")
-        if not self.withdraw and not has_readable_text(self.rule_reason):
-            raise UsageError("Say why the change is expected, in words, with --reason.")
+        if not self.withdraw:
+            require_rule_reason(self.reason, by=self.by, hint=", with --reason")
         for finding_id in self.ids:
             require_full_id(finding_id)
-
-    @property
-    def rule_reason(self) -> str:
-        """The reason to write into the rule."""
-        if self.by and not self.reason:
-            return "managed by another tool"
-        return self.reason
 
 
 @click.command(

@@ -9,7 +9,13 @@ from typing import Final
 
 from driftwarden.cli.commands.rules import LocalFileOptions
 from driftwarden.cli.exit_codes import SUCCESS
-from driftwarden.cli.lookup.rule_file import get_rule_file_body, open_rule_file, print_change, save_rule_file
+from driftwarden.cli.lookup.rule_file import (
+    diff_rule_files,
+    get_rule_file_body,
+    open_rule_file,
+    print_diff,
+    save_rule_file,
+)
 from driftwarden.cli.options import ControlOptions, list_scan_arguments
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateConflict
@@ -77,7 +83,7 @@ def store_rules(options: LocalFileOptions) -> int:
 
     versions_by_uri = dict(_VERSION_LINE.findall(content))
     version = versions_by_uri.get(uri.encode(), b"").decode()
-    print_change(session, old_body, body)
+    print_diff(session, diff_rule_files(old_body, body))
     if (version or _NO_FILE_VERSION) != _get_version(stored):
         if version:
             cause = "has changed since your `rules show`"

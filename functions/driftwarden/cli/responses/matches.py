@@ -1,13 +1,12 @@
-"""Finds and prints the findings that ignore rules hide, for review before the rule file changes."""
+"""Finds the findings that ignore rules hide, for review before the rule file changes."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from functools import cache, partial
 from itertools import chain
-from typing import Final
 
 from driftwarden.cli.lookup.findings import StoredFinding
 from driftwarden.cli.lookup.rule_matching import hides_finding, matches_location
@@ -15,23 +14,14 @@ from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
 from driftwarden.cli.session import CommandSession, StateLocation
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.findings import SuppressionKind
-from driftwarden.core.formatting.lines import StyledLine
-from driftwarden.core.formatting.names import format_count
-from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
-from driftwarden.reports.description import describe_edits
-from driftwarden.reports.display import format_levels
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.latest import load_report_at
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.reports.text import format_entry
-
-_MAX_LISTED: Final = 50
 
 
 def find_matches(
@@ -81,25 +71,6 @@ def _search_histories(
     scanned = bucket.list_stacks(HISTORIES)
     stacks = [stack for stack in scanned if any(fnmatchcase(stack.name, rule.stack) for rule in rules)]
     return list(chain.from_iterable(map_concurrently(search, stacks)))
-
-
-def format_matches(title: str, matches: Sequence[SelectedFinding]) -> Iterator[StyledLine]:
-    """Yield a count, and the most severe findings under their stacks."""
-    levels = format_levels(item.level for item in matches) or "none"
-    stacks = len({item.stack for item in matches})
-    yield StyledLine(f"{title}: {levels}, in {format_count(stacks, 'stack')}.")
-
-    listed = sorted(matches, key=lambda item: item.level.rank)[:_MAX_LISTED]
-    for stack, group in group_by(listed, lambda item: item.stack).items():
-        yield StyledLine(escape_controls(f"  {stack.description}"), "title")
-        for resource, findings in group_by(
-            (item.details for item in group), lambda item: item.resource
-        ).items():
-            yield StyledLine(f"  ~ {resource}")
-            for entry in describe_edits(findings):
-                yield from format_entry(entry, shows_ids=False)
-    if len(matches) > _MAX_LISTED:
-        yield StyledLine(f"  and {len(matches) - _MAX_LISTED:,} more")
 
 
 def locate_rules(session: CommandSession, stored: StoredFinding) -> StateLocation | SourceKind | None:

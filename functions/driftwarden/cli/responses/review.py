@@ -9,7 +9,6 @@ import shlex
 
 from driftwarden.cli.lookup.rule_draft import could_be_credential
 from driftwarden.cli.lookup.selection import SelectedFinding
-from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind
@@ -34,7 +33,7 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
     if finding is None:
         raise _build_outdated_report_error(session, item)
     if finding.suppression:
-        raise NotAcceptableError(_explain_suppression(item.id, finding.suppression))
+        raise NotAcceptableError(_explain_suppression(session, item.id, finding.suppression))
     if not item.is_named and item.has_unfinished_deploy:
         raise NotAcceptableError("an unfinished or failed deploy may have set it. To accept it, name its id")
     if session.ignore_file:
@@ -53,12 +52,12 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
     return value
 
 
-def _explain_suppression(finding_id: str, suppression: Suppression) -> str:
+def _explain_suppression(session: CommandSession, finding_id: str, suppression: Suppression) -> str:
     text = f"it is already hidden ({describe_suppression(suppression)})"
     if not suppression.is_exception:
         return text
     verb = "accept" if suppression.kind is SuppressionKind.ACCEPTANCE else "ignore"
-    command = shlex.join(("driftwarden", verb, finding_id, "--withdraw", *list_scan_arguments()))
+    command = shlex.join(("driftwarden", verb, finding_id, "--withdraw", *session.scan_arguments))
     return f"{text}. To change the expiry or the reason, first run `{command}`"
 
 

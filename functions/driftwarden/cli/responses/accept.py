@@ -1,0 +1,361 @@
+"""Proposes to accept the live values of findings, or to withdraw that.
+
+An acceptance is stored beside the rule file. With `--ignore-file`, it is a rule that pins the value instead.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import NamedTuple
+
+from driftwarden.cli.lookup.rule_draft import (
+    RuleFileDraft,
+    could_be_credential,
+    format_credential_caution,
+    open_local_rules,
+    open_stack_control,
+)
+from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding, Target
+from driftwarden.cli.options import (
+    check_acceptance_reason,
+)
+from driftwarden.cli.responses.proposal import (
+    Proposal,
+    ProposalResult,
+    confirm_hidden,
+    format_rule_diff,
+    list_entries,
+    parse_optional_expiry,
+    rescan_findings,
+)
+from driftwarden.cli.responses.review import NotAcceptableError, review_finding
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.advice import format_cli_command
+from driftwarden.core.errors import StateError, UsageError
+from driftwarden.core.finding_ids import compute_finding_id, require_full_id
+from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.formatting.timestamps import format_time
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import StackId
+from driftwarden.core.property_paths import is_within
+from driftwarden.remediation.accept import AcceptedValue, store_acceptances
+from driftwarden.reports.description import FindingDetails
+from driftwarden.reports.rule_text import (
+    format_ignore_rule,
+)
+from driftwarden.scan.evaluate.skipped_ids import SkippedId
+from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
+from driftwarden.state.control import ControlStore
+
+
+class _Reviewed(NamedTuple):
+    """A finding that can be accepted, and what its acceptance records."""
+
+    item: SelectedFinding
+    value: AcceptedValue
+
+
+class StoredAcceptance(NamedTuple):
+    """An acceptance, and the resource that has it."""
+
+    stack: StackId
+    stack_arn: str
+    logical_id: str
+    entry: AcceptanceEntry
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AcceptanceProposal(Proposal):
+    """A proposal to accept `findings`. `warnings` has the refusals, cautions and outdated rules.
+
+    Attributes:
+        refusals: A sentence for each finding of a named stack that cannot be accepted.
+        diff: The unified diff of a local rule file.
+        cautions: A text for each value in that diff that could be a credential.
+        outdated_rules: A text for each local rule that pins another value.
+    """
+
+    refusals: Sequence[str]
+    diff: Sequence[str] = ()
+    cautions: Sequence[str] = ()
+    outdated_rules: Sequence[str] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WithdrawalProposal(Proposal):
+    """A proposal to withdraw acceptances. `findings` omits a stored one that no history has.
+
+    Attributes:
+        acceptances: The stored acceptance of each id.
+        diff: The unified diff of a local rule file.
+    """
+
+    acceptances: Sequence[StoredAcceptance] = ()
+    diff: Sequence[str] = ()
+
+
+def propose_acceptance(
+    session: CommandSession, ids: Sequence[str], *, reason: str, expires: str = ""
+) -> AcceptanceProposal:
+    """Propose to accept the values of findings.
+
+    Args:
+        session: Its action must be `ACCEPT`, unless it has a local rule file.
+        ids: Complete finding ids. A stack's name or a pattern selects all its open findings.
+        reason: Why the values are correct.
+        expires: The last day (UTC) as YYYY-MM-DD, or "".
+
+    Raises:
+        UsageError: The reason or the expiry is invalid, or an id names no finding that can be accepted.
+    """
+    check_acceptance_reason(reason, is_rule=bool(session.ignore_file))
+    expires = parse_optional_expiry(expires)
+    selector = FindingSelector(session)
+    targets = selector.locate(ids)
+    store = _open_store(session, selector, targets)
+    selected = _skip_hidden(session, selector.load(targets, allows_ended=False))
+    reviewed, refusals = _review_findings(session, selected)
+
+    findings = [replace(entry.item, details=_describe_value(entry)) for entry in reviewed]
+    preview = AcceptanceProposal(
+        question="",
+        findings=findings,
+        entries=list_entries(findings),
+        warnings=refusals,
+        refusals=refusals,
+        apply=ProposalResult,
+    )
+    if not reviewed:
+        return preview
+    return store.propose_acceptance(preview, reviewed, session.redactor.sanitize_text(reason), expires)
+
+
+def propose_acceptance_withdrawal(session: CommandSession, ids: Sequence[str]) -> WithdrawalProposal:
+    """Propose to withdraw the acceptances of findings. Raises UsageError if one of them has none."""
+    for finding_id in ids:
+        require_full_id(finding_id)
+    selector = FindingSelector(session)
+    targets = selector.locate(ids)
+    return _open_store(session, selector, targets).propose_withdrawal(targets)
+
+
+def _open_store(
+    session: CommandSession, selector: FindingSelector, targets: Sequence[Target]
+) -> _LocalStore | _BucketStore:
+    if session.ignore_file:
+        return _LocalStore(session, open_local_rules(session, session.ignore_file), selector)
+    stacks = {target.stored.stack: target.stored for target in targets}
+    return _BucketStore(session, {stack: open_stack_control(session, item) for stack, item in stacks.items()})
+
+
+def _skip_hidden(session: CommandSession, findings: Sequence[SelectedFinding]) -> Sequence[SelectedFinding]:
+    """Leave out the findings that are already accepted or ignored, unless that leaves none."""
+    skipped = {
+        item.id: SkippedId.from_suppression(item.id, item.location, item.suppression)
+        for item in findings
+        if item.suppression and item.suppression.is_exception
+    }
+    remaining = [item for item in findings if item.id not in skipped]
+    if not remaining:
+        return findings
+    for note in skipped.values():
+        session.out.warn(str(note))
+    return remaining
+
+
+def _review_findings(
+    session: CommandSession, findings: Sequence[SelectedFinding]
+) -> tuple[list[_Reviewed], list[str]]:
+    """Return the acceptable findings, and why each other one is not. Raises UsageError for a named one."""
+    reviewed = []
+    refusals = []
+    for item in findings:
+        try:
+            value = review_finding(session, item)
+        except NotAcceptableError as error:
+            if item.is_named:
+                raise UsageError(
+                    f"{item.location} cannot be accepted: {error}. Nothing was changed."
+                ) from None
+            text = f"{item.location} in stack {item.stack.description} is NOT accepted: {error}."
+            refusals.append(session.redactor.sanitize_text(text))
+        else:
+            reviewed.append(_Reviewed(item, value))
+    return reviewed, refusals
+
+
+def _describe_value(reviewed: _Reviewed) -> FindingDetails:
+    details = reviewed.item.details
+    tracked = reviewed.item.stored.tracked
+    if tracked and reviewed.value.finding.is_masked:
+        note = f"This is the masked value that a scan found at {format_time(tracked.timeline.since)}."
+        return replace(details, notes=[*details.notes, note])
+    return details
+
+
+def _format_request(count: int, expires: str) -> str:
+    """Return the start of the question, such as `Accept these 2 values until the end of 2030-01-31 (UTC)`."""
+    text = "Accept this value"
+    if count > 1:
+        text = f"Accept these {count:,} values"
+    if expires:
+        text += f" until the end of {expires} (UTC)"
+    return text
+
+
+@dataclass(frozen=True, slots=True)
+class _LocalStore:
+    """Keeps acceptances as rules in the file of `--ignore-file`."""
+
+    session: CommandSession
+    draft: RuleFileDraft
+    selector: FindingSelector
+
+    def propose_acceptance(
+        self, preview: AcceptanceProposal, reviewed: Sequence[_Reviewed], reason: str, expires: str
+    ) -> AcceptanceProposal:
+        cautions = []
+        outdated = []
+        for item, value in reviewed:
+            self.draft.add(
+                format_ignore_rule(item.stack.name, value.finding, reason, pins_value=True), expires
+            )
+        for item, value in reviewed:
+            if could_be_credential(value.finding):
+                cautions.append(format_credential_caution(item))
+            for other in self.draft.list_other_values(item):
+                outdated.append(
+                    f"{other} hides another value of {item.location}. Delete it if it is outdated."
+                )
+        diff = self.draft.build_diff()
+        return replace(
+            preview,
+            question=f"{_format_request(len(reviewed), expires)} in {self.draft.location}?",
+            rule_diff=format_rule_diff(self.session, diff),
+            warnings=[*preview.warnings, *map(self.session.redactor.sanitize_text, cautions + outdated)],
+            diff=diff,
+            cautions=cautions,
+            outdated_rules=outdated,
+            apply=self._save,
+        )
+
+    def propose_withdrawal(self, targets: Sequence[Target]) -> WithdrawalProposal:
+        findings = self.selector.load(targets, allows_ended=False)
+        self.draft.remove(findings, only_pinned=True)
+        diff = self.draft.build_diff()
+        return WithdrawalProposal(
+            question=f"Change {self.draft.location}?",
+            findings=findings,
+            entries=list_entries(findings),
+            rule_diff=format_rule_diff(self.session, diff),
+            diff=diff,
+            apply=self._save,
+        )
+
+    def _save(self) -> ProposalResult:
+        self.draft.save()
+        return ProposalResult()
+
+
+@dataclass(frozen=True, slots=True)
+class _BucketStore:
+    """Keeps acceptances where each stack's scanner reads them."""
+
+    session: CommandSession
+    controls: Mapping[StackId, ControlStore]
+
+    def propose_acceptance(
+        self, preview: AcceptanceProposal, reviewed: Sequence[_Reviewed], reason: str, expires: str
+    ) -> AcceptanceProposal:
+        effect = "It stops alerting, and no revert undoes it."
+        if len(reviewed) > 1:
+            effect = "They stop alerting, and no revert undoes them."
+        question = f"{_format_request(len(reviewed), expires)}? {effect}"
+        return replace(preview, question=question, apply=partial(self._accept, reviewed, reason, expires))
+
+    def _accept(self, reviewed: Sequence[_Reviewed], reason: str, expires: str) -> ProposalResult:
+        session = self.session
+        stored: list[SelectedFinding] = []
+        try:
+            for stack, group in group_by(reviewed, lambda entry: entry.item.stack).items():
+                store_acceptances(
+                    self.controls[stack],
+                    stack.ref,
+                    [entry.value for entry in group],
+                    accepted_by=session.clients.caller_arn,
+                    reason=reason,
+                    expires=expires,
+                )
+                stored += [entry.item for entry in group]
+        except StateError as error:
+            if not stored:
+                raise
+            confirm_hidden(session, stored)
+            raise StateError(
+                f"Only the first {len(stored):,} of these values were accepted. {error}"
+            ) from error
+
+        if all(item.stack.ref.is_placeholder for item in stored):
+            session.out.print_line("✓ Accepted. A new critical value of this resource still alerts.")
+        else:
+            session.out.print_line(
+                "✓ Accepted. The template is unchanged, so a deploy can overwrite the value."
+            )
+        finding_id = stored[0].id if len(stored) == 1 else "ID"
+        command = format_cli_command(session.deployment.name, "accept", finding_id, "--withdraw")
+        session.out.print_line(f"To withdraw it: {command}")
+        return confirm_hidden(session, stored)
+
+    def propose_withdrawal(self, targets: Sequence[Target]) -> WithdrawalProposal:
+        documents = {stack: control.load_acceptances(stack.ref) for stack, control in self.controls.items()}
+        acceptances = []
+        findings = []
+        for target in targets:
+            stack = target.stored.stack
+            logical_id, entry = self._find_entry(target, documents[stack])
+            acceptances.append(StoredAcceptance(stack, documents[stack].stack_arn, logical_id, entry))
+            if target.stored.tracked:
+                findings.append(replace(SelectedFinding.from_history(target.stored), is_named=True))
+        question = "Stop accepting this value? The finding alerts again, and can be reverted."
+        if len(targets) > 1:
+            question = "Stop accepting these values? The findings alert again, and can be reverted."
+        return WithdrawalProposal(
+            question=question,
+            findings=findings,
+            entries=list_entries(findings),
+            acceptances=acceptances,
+            apply=partial(self._withdraw, acceptances, findings),
+        )
+
+    def _withdraw(
+        self, acceptances: Sequence[StoredAcceptance], findings: Sequence[SelectedFinding]
+    ) -> ProposalResult:
+        for stack, group in group_by(acceptances, lambda item: item.stack).items():
+            removed = [(item.logical_id, item.entry) for item in group]
+            self.controls[stack].remove_acceptances(stack.ref, group[0].stack_arn, removed)
+        self.session.out.print_line("✓ Withdrawn.")
+        return rescan_findings(self.session, self.controls, findings)
+
+    def _find_entry(self, target: Target, document: AcceptanceDocument) -> tuple[str, AcceptanceEntry]:
+        """Return the finding's acceptance. It can be at a shorter path, such as that of a whole list."""
+        stack = target.stored.stack
+        tracked = target.stored.tracked
+        for logical_id, entries in document.resources.items():
+            for entry in entries:
+                if compute_finding_id(stack, logical_id, format_path(entry.path)) == target.id:
+                    return logical_id, entry
+                if tracked is None or tracked.logical_id != logical_id:
+                    continue
+                if is_within(parse_path(tracked.path), [entry.path]):
+                    return logical_id, entry
+        # A stage's acceptance stays under the logical id that its deployment had at that time.
+        if tracked and tracked.suppression:
+            accepted = tracked.path, tracked.suppression.at
+            for logical_id, entries in document.resources.items():
+                for entry in entries:
+                    if (format_path(entry.path), entry.accepted_at) == accepted:
+                        return logical_id, entry
+        status = format_cli_command(self.session.deployment.name, "status", stack.name, "--all")
+        raise UsageError(f"The finding {target.id} is not accepted. `{status}` lists the accepted ones.")

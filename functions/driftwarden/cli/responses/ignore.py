@@ -1,0 +1,345 @@
+"""Proposes to add or remove ignore rules. A reported finding needs no access to its resource."""
+
+from __future__ import annotations
+
+import glob
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from fnmatch import fnmatchcase
+from functools import partial
+
+from driftwarden.cli.lookup.findings import StoredFinding
+from driftwarden.cli.lookup.rule_draft import (
+    RuleFileDraft,
+    could_be_credential,
+    format_credential_caution,
+    open_local_rules,
+    open_stack_control,
+    open_stored_rules,
+)
+from driftwarden.cli.lookup.rule_matching import is_written_by
+from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
+from driftwarden.cli.options import (
+    require_rule_reason,
+)
+from driftwarden.cli.responses.matches import find_matches, locate_rules
+from driftwarden.cli.responses.proposal import (
+    Proposal,
+    ProposalResult,
+    confirm_hidden,
+    format_rule_diff,
+    list_entries,
+    parse_optional_expiry,
+    rescan_findings,
+)
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.advice import format_cli_command
+from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import require_full_id
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import PropertyPath, SeverityLevel
+from driftwarden.core.roles import parse_role, shorten_role
+from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.reports.description import Entry
+from driftwarden.reports.rule_text import (
+    format_author_rule,
+    format_creator_rule,
+    format_ignore_rule,
+)
+from driftwarden.resources.registry import get_declaration
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RuleRequest:
+    """The rule to add for each finding.
+
+    Attributes:
+        reason: Why the edit is expected. It may be empty with `by`.
+        by: The name or ARN of the only role whose values the rule hides.
+        max_severity: The rule hides nothing more severe.
+        expires: The last day (UTC) as YYYY-MM-DD, or "".
+        stack_pattern: With `by`, the stacks to cover instead of the finding's.
+        all_stacks: Cover every stack. It cannot be combined with `by`.
+    """
+
+    reason: str
+    by: str = ""
+    max_severity: SeverityLevel | None = None
+    expires: str = ""
+    stack_pattern: str = ""
+    all_stacks: bool = False
+
+
+@dataclass(slots=True)
+class RuleFileChange:
+    """The preview of one rule file's change. Its texts are not redacted yet.
+
+    Attributes:
+        draft: The pending change.
+        rules: The rules to add or remove.
+        diff: The unified diff. It is empty if the file already has the rules.
+        matches: The findings that the rules hide in the stacks that use this file.
+        warnings: Why a rule may not work as requested.
+        notes: Where a rule covers more than its finding's path.
+        cautions: The risks of masked values and possible credentials.
+        other_files: A text for each other rule file whose matching findings stay open.
+    """
+
+    draft: RuleFileDraft
+    rules: list[IgnoreRule] = field(default_factory=list)
+    diff: list[str] = field(default_factory=list)
+    matches: list[SelectedFinding] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    cautions: list[str] = field(default_factory=list)
+    other_files: list[str] = field(default_factory=list)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RuleProposal(Proposal):
+    """A proposal to change rule files. `entries`, `rule_diff` and `warnings` summarize `changes`.
+
+    Attributes:
+        changes: One for each rule file that the findings' stacks use.
+        is_from_reports: Whether the last scans of all stacks were searched, and not only the ids' stacks.
+    """
+
+    changes: Sequence[RuleFileChange]
+    is_from_reports: bool
+
+
+def propose_rules(session: CommandSession, ids: Sequence[str], request: RuleRequest) -> RuleProposal:
+    """Propose an ignore rule for each finding.
+
+    Raises:
+        UsageError: The request is invalid, or an id names no finding that a rule can hide.
+        ConfigurationError: There is no place for a rule file, or the file is invalid.
+    """
+    reason = require_rule_reason(request.reason, by=request.by)
+    request = replace(request, reason=reason, expires=parse_optional_expiry(request.expires))
+    return _propose(session, ids, partial(_add_rules, session, request), is_withdrawal=False)
+
+
+def propose_rule_withdrawal(session: CommandSession, ids: Sequence[str]) -> RuleProposal:
+    """Propose to remove the rules that hide findings. Raises UsageError if one of them has none."""
+    return _propose(session, ids, _remove_rules, is_withdrawal=True)
+
+
+def _propose(
+    session: CommandSession,
+    ids: Sequence[str],
+    edit: Callable[[RuleFileDraft, Sequence[SelectedFinding]], RuleFileChange],
+    *,
+    is_withdrawal: bool,
+) -> RuleProposal:
+    for finding_id in ids:
+        require_full_id(finding_id)
+    selector = FindingSelector(session)
+    targets = selector.locate(ids)
+    by_file = group_by(targets, lambda target: locate_rules(session, target.stored))
+    drafts = {key: _open_rule_file(session, group[0].stored) for key, group in by_file.items()}
+    findings = selector.load(targets, allows_ended=True)
+
+    changes = []
+    for key, group in group_by(findings, lambda item: locate_rules(session, item.stored)).items():
+        change = edit(drafts[key], group)
+        changes.append(change)
+        if not change.draft.has_changes:
+            continue
+        change.diff = change.draft.build_diff()
+        found = find_matches(session, selector, change.rules, is_ignored=is_withdrawal)
+        matches = group_by(found, lambda item: locate_rules(session, item.stored))
+        change.matches = matches.pop(key, [])
+        if not is_withdrawal:
+            change.other_files += _describe_other_files(matches.values(), ids)
+
+    def apply() -> ProposalResult:
+        for draft in drafts.values():
+            if draft.has_changes:
+                draft.save()
+        if not selector.reports:
+            return ProposalResult()
+        return _update_status(session, findings, changes, is_withdrawal=is_withdrawal)
+
+    return RuleProposal(
+        question=_format_question(drafts.values()),
+        findings=findings,
+        entries=list_entries(item for change in changes for item in change.matches),
+        rule_diff=format_rule_diff(session, (line for change in changes for line in change.diff)),
+        warnings=_list_warnings(session, changes),
+        changes=changes,
+        is_from_reports=bool(selector.reports),
+        apply=apply,
+    )
+
+
+def _open_rule_file(session: CommandSession, stored: StoredFinding) -> RuleFileDraft:
+    if session.ignore_file:
+        return open_local_rules(session, session.ignore_file)
+    return open_stored_rules(session, open_stack_control(session, stored))
+
+
+def _add_rules(
+    session: CommandSession, request: RuleRequest, draft: RuleFileDraft, findings: Sequence[SelectedFinding]
+) -> RuleFileChange:
+    change = RuleFileChange(draft)
+    for item in findings:
+        finding = _require_finding(item)
+        rule = draft.add(_format_rule(session, request, item, finding, change), request.expires)
+        change.rules.append(rule)
+        change.cautions += _iter_cautions(session, rule, item, finding)
+        for other in draft.list_longer_rules(rule, item):
+            change.warnings.append(
+                f"{other} still hides {item.location} after {rule.expires}. Remove it with --withdraw, "
+                "and then repeat this command."
+            )
+    return change
+
+
+def _remove_rules(draft: RuleFileDraft, findings: Sequence[SelectedFinding]) -> RuleFileChange:
+    for item in findings:
+        _require_finding(item)
+    return RuleFileChange(draft, draft.remove(findings))
+
+
+def _describe_other_files(groups: Iterable[Sequence[SelectedFinding]], ids: Sequence[str]) -> Iterator[str]:
+    for others in groups:
+        if not any(item.id in ids for item in others):
+            yield (
+                f"{len(others):,} more stay open, because their stacks use another rule file. Repeat the "
+                f"command for {others[0].id}."
+            )
+
+
+def _format_question(drafts: Iterable[RuleFileDraft]) -> str:
+    if locations := [draft.location for draft in drafts if draft.has_changes]:
+        return f"Change {' and '.join(locations)}?"
+    return ""
+
+
+def _list_warnings(session: CommandSession, changes: Iterable[RuleFileChange]) -> list[str]:
+    texts = []
+    for change in changes:
+        texts += [*change.warnings, *change.notes, *change.cautions, *change.other_files]
+    return [session.redactor.sanitize_text(text) for text in dict.fromkeys(texts)]
+
+
+def _iter_cautions(
+    session: CommandSession, rule: IgnoreRule, item: SelectedFinding, finding: Finding
+) -> Iterator[str]:
+    if finding.is_masked:
+        yield (f"{item.location} is masked, so the rule also hides later changes of the masked part.")
+    if session.ignore_file and rule.conditions and could_be_credential(finding):
+        yield format_credential_caution(item)
+
+
+def _update_status(
+    session: CommandSession,
+    findings: Sequence[SelectedFinding],
+    changes: Sequence[RuleFileChange],
+    *,
+    is_withdrawal: bool,
+) -> ProposalResult:
+    """Scan the stacks of the given ids. A rule for all stacks could otherwise start hundreds of scans."""
+    stacks = {item.stack for item in findings}
+    if is_withdrawal:
+        result = rescan_findings(session, stacks, findings)
+    else:
+        result = confirm_hidden(session, findings)
+    if others := {item.stack for change in changes for item in change.matches} - stacks:
+        session.out.print_note(
+            f"For {format_count(len(others), 'other stack')}, `status` changes with the next scan."
+        )
+    return result
+
+
+def _format_rule(
+    session: CommandSession,
+    request: RuleRequest,
+    target: SelectedFinding,
+    finding: Finding,
+    change: RuleFileChange,
+) -> list[str]:
+    """Return the TOML lines of the rule that was requested, and add its warnings and notes to `change`."""
+    reason = session.redactor.sanitize_text(request.reason)
+    limit = request.max_severity or SeverityLevel.CRITICAL
+    if not (request.by or limit.is_at_least(finding.severity.level)):
+        explain = format_cli_command(session.deployment.name, "explain", finding.id)
+        raise UsageError(
+            f"The finding is now {finding.severity.level}, not {limit}. See why with `{explain}`."
+        )
+    if request.all_stacks:
+        return format_ignore_rule(None, finding, reason)
+    name = target.stack.name
+    if not request.by:
+        return format_ignore_rule(name, finding, reason)
+
+    try:
+        role = shorten_role(parse_role(request.by), target.stack.account)
+    except ValueError as error:
+        raise UsageError(f"--by: {error}.") from None
+    pattern = request.stack_pattern or glob.escape(name)
+    if not fnmatchcase(name, pattern):
+        raise UsageError(f"--stack: the pattern must match the finding's stack, {name}.")
+    if warning := _explain_uncovered(target, role, limit):
+        change.warnings.append(warning)
+    if target.stack.ref.is_placeholder:
+        return format_creator_rule(role, reason)
+    role_level = _find_role_level(target, role)
+    level = role_level or finding.severity.highest_level
+    # An alert has the level that an override has set, but a rule needs the built-in one.
+    if not limit.is_at_least(role_level or finding.severity.level):
+        level = limit
+    path: PropertyPath = finding.path
+    if _is_in_address_list(finding):
+        path = path[:1]
+        change.notes.append(
+            f"The finding's path contains an address, so the rule covers all of {format_path(path)}: "
+            f"any entry that role {role} adds, changes or removes, up to its max_severity."
+        )
+    return format_author_rule(pattern, finding.logical_id, path, role, level, reason)
+
+
+def _explain_uncovered(target: SelectedFinding, role: str, limit: SeverityLevel) -> str:
+    """Return a warning, or "" if a rule for a role is known to hide the finding's present value."""
+    tracked = target.stored.tracked
+    is_covered = is_written_by(target, role) and limit.is_at_least(_require_finding(target).severity.level)
+    if tracked is None:
+        return f"the rule hides {target.location} only if CloudTrail shows that {role} set it."
+    if tracked.is_open and not is_covered:
+        entry = Entry([target.details])
+        problem = f"the rule does not hide the finding's present {tracked.level} value."
+        return " ".join(filter(None, (problem, entry.author, entry.notes)))
+    return ""
+
+
+def _is_in_address_list(finding: Finding) -> bool:
+    """Return whether a finding is an element of a list such as a security group's rules."""
+    declaration = get_declaration(finding.resource_type)
+    return declaration is not None and len(finding.path) > 1 and finding.path[0] in declaration.address_lists
+
+
+def _find_role_level(target: SelectedFinding, role: str) -> SeverityLevel | None:
+    """Return the severity of a role's last value, if a value that may be worse has replaced it."""
+    tracked = target.stored.tracked
+    if tracked is None or is_written_by(target, role):
+        return None
+    for revision in reversed(tracked.revisions.recent):
+        is_own_value = revision.author and revision.author.role == role and not revision.is_undo
+        if is_own_value and revision.severity.level is not SeverityLevel.CRITICAL:
+            return revision.severity.level
+    return None
+
+
+def _require_finding(target: SelectedFinding) -> Finding:
+    if not target.path:
+        raise UsageError(
+            "A rule ignores a property. This finding is about a deleted resource, or a failed or incomplete "
+            "scan. `driftwarden explain ID` shows what to do."
+        )
+    if target.finding is None:
+        raise UsageError("The finding's report is no longer stored. Run `driftwarden scan STACK` first.")
+    return target.finding

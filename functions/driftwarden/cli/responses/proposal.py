@@ -1,0 +1,112 @@
+"""A change that waits for confirmation, and its result."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from dataclasses import dataclass, field
+
+from driftwarden.cli.lookup.rescan import rescan_stacks
+from driftwarden.cli.lookup.scanner_data import require_reports_bucket
+from driftwarden.cli.lookup.selection import SelectedFinding
+from driftwarden.cli.options import (
+    normalize_expiry,
+)
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.advice import format_cli_command
+from driftwarden.core.errors import PublishError, UsageError
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import StackId
+from driftwarden.findings.storage.store import load_valid_history
+from driftwarden.reports.description import Entry, describe_edits
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ProposalResult:
+    """What the scanners found after a proposal was applied.
+
+    Attributes:
+        still_open: The proposal's findings that are open after the rescan, with their previewed values.
+        is_rescanned: Whether all their stacks were scanned. If not, `still_open` may be incomplete.
+    """
+
+    still_open: Sequence[SelectedFinding] = ()
+    is_rescanned: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Proposal:
+    """The redacted preview of a change, and the function that makes it.
+
+    Attributes:
+        question: What to confirm. It is empty if nothing would change.
+        findings: The selected findings.
+        entries: All edits that the change affects, with their values.
+        rule_diff: The change of the rule files. Each line starts with "+", "-" or a space.
+        warnings: Cautions about the change. Those about the lookup, such as a skipped id, are in the
+            session's output.
+        apply: Stores the previewed change without reading the values again, and runs the scanners. It raises
+            DriftwardenError if the write fails, or if the rule file or a withdrawn acceptance has changed.
+    """
+
+    question: str
+    findings: Sequence[SelectedFinding]
+    entries: Sequence[tuple[StackId, Entry]]
+    rule_diff: Sequence[str] = ()
+    warnings: Sequence[str] = ()
+    apply: Callable[[], ProposalResult] = field(repr=False)
+
+
+def parse_optional_expiry(text: str) -> str:
+    """Return the last day as YYYY-MM-DD, or "" for an empty text. Raises UsageError."""
+    if not text:
+        return ""
+    try:
+        return normalize_expiry(text)
+    except ValueError as error:
+        raise UsageError(f"Invalid expiry: {error}") from None
+
+
+def list_entries(findings: Iterable[SelectedFinding]) -> list[tuple[StackId, Entry]]:
+    """Group findings into the edits of each stack."""
+    entries = []
+    for stack, group in group_by(findings, lambda item: item.stack).items():
+        entries += [(stack, entry) for entry in describe_edits(item.details for item in group)]
+    return entries
+
+
+def format_rule_diff(session: CommandSession, diff: Iterable[str]) -> list[str]:
+    """Redact a unified diff, and separate its hunks by an ellipsis instead of their headers."""
+    lines = []
+    for line in diff:
+        if not line.startswith("@@"):
+            lines.append(line[0] + session.redactor.sanitize_text(line[1:]))
+        elif lines:
+            lines.append(" ...")
+    return lines
+
+
+def rescan_findings(
+    session: CommandSession, stacks: Collection[StackId], findings: Sequence[SelectedFinding]
+) -> ProposalResult:
+    """Run the scanners of the stacks, and return which findings are then open. A failure only warns."""
+    open_ids: set[str] = set()
+    unknown = set(stacks)
+    for stack in rescan_stacks(session, stacks):
+        try:
+            history = load_valid_history(require_reports_bucket(session), stack)
+        except PublishError as error:
+            session.out.warn(f"the result of the scan of {stack.description} is unknown. {error}")
+            continue
+        open_ids.update(map(history.get_id, history.open_findings))
+        unknown.remove(stack)
+    still_open = [item for item in findings if item.id in open_ids]
+    return ProposalResult(still_open=still_open, is_rescanned=not unknown)
+
+
+def confirm_hidden(session: CommandSession, findings: Sequence[SelectedFinding]) -> ProposalResult:
+    """Run the scanners of findings that were just accepted or ignored, and warn of each that stays open."""
+    result = rescan_findings(session, {item.stack for item in findings}, findings)
+    for item in result.still_open:
+        command = format_cli_command(session.deployment.name, "explain", item.id)
+        session.out.warn(f"{item.location} is still open. `{command}` shows its present value.")
+    return result

@@ -1,0 +1,31 @@
+"""Runs the deployed scanner of one stack."""
+
+from __future__ import annotations
+
+from driftwarden.aws.error_codes import describe_credential_error, is_denied
+from driftwarden.cli.lookup.rescan import run_scanner
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.errors import DriftwardenError, iter_causes
+from driftwarden.core.model import StackId
+from driftwarden.fleet.deployment.watched import WatchedStacks
+
+
+def scan_stack(session: CommandSession, stack: StackId) -> str:
+    """Run a stack's scanner and wait for it. That of a listed stack also scans its nested stacks.
+
+    Returns:
+        An empty string, or redacted sentences that say why the scan was skipped or failed.
+
+    Raises:
+        DriftwardenError: The deployment was not found, or AWS denied a request or refused the credentials.
+    """
+    deployment = session.deployment.find()
+    try:
+        reason = run_scanner(deployment, WatchedStacks(deployment.reports, deployment), stack)
+    except DriftwardenError as error:
+        if is_denied(error) or any(map(describe_credential_error, iter_causes(error))):
+            raise
+        return session.redactor.sanitize_text(str(error))
+    if reason:
+        return session.redactor.sanitize_text(f"Skipped: {reason}.")
+    return ""

@@ -1,0 +1,30 @@
+"""Tests for RecordedOutput."""
+
+from __future__ import annotations
+
+import pytest
+
+from driftwarden.cli.output.recorded import RecordedOutput
+from driftwarden.core.errors import UsageError
+from driftwarden.secrets import Redactor
+
+
+def test_text_is_redacted_and_not_printed(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("FORCE_COLOR", "1")
+    redactor = Redactor()
+    redactor.add("correct-horse")
+    out = RecordedOutput(redactor)
+    with out.show_progress("reading"):
+        out.print_line("line correct-horse")
+        out.defer_note("note correct-horse")
+        for _ in range(2):
+            out.warn("Failed.", "Cause: correct-horse")
+    assert (out.notes, out.warnings) == (["line ***", "note ***"], ["Failed. Cause: ***"])
+    assert capsys.readouterr() == ("", "")
+
+
+def test_question_is_an_error() -> None:
+    with pytest.raises(UsageError, match="needs a terminal"):
+        RecordedOutput(Redactor()).confirm("Continue?")
