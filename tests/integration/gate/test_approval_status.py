@@ -12,7 +12,7 @@ from driftwarden.core.errors import PublishError, UnknownPlan
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.client import ApprovalClient, GateResources
 from driftwarden.gate.status_text import describe_approvals, render_plan_status
-from record_decision.handler import handler
+from record_decision import handler
 from tests.support.gate.actions import open_request
 from tests.support.gate.harness import GateHarness
 from tests.support.gate.step_functions import DECIDE, MACHINES, RUN
@@ -57,7 +57,7 @@ def test_decision_on_a_cancelled_request_does_not_apply_to_its_repetition(gate: 
     gate.cancel(first)
     gate.states.end(f"{RUN}:{first['name']}", "SUCCEEDED")
     second = gate.plan()
-    gate.request_approval(second, "token-2")
+    gate.request_approval(second, token="token-2")
     assert (second["planId"], second["number"]) == (first["planId"], 2)
 
     for decision in ("approve", "reject"):

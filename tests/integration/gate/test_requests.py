@@ -348,7 +348,8 @@ class TestCommands:
             "By zoe",
         ):
             assert part in shown
-        assert [given["planId"] for given in self.sent] == ([plan["planId"]] if answer == "y" else [])
+        sent = [(given["planId"], given["number"]) for given in self.sent]
+        assert sent == ([(plan["planId"], 1)] if answer == "y" else [])
 
     def test_request_whose_findings_ended_is_shown_as_expired(self, gate: GateHarness) -> None:
         edit_and_scan(gate, 120)

@@ -14,13 +14,13 @@ def test_text_is_redacted_and_not_printed(
 ) -> None:
     monkeypatch.setenv("FORCE_COLOR", "1")
     redactor = Redactor()
-    redactor.add("correct-horse")
+    redactor.add("Vb27kQe90sLm4431")
     out = RecordedOutput(redactor)
     with out.show_progress("reading"):
-        out.print_line("line correct-horse")
-        out.defer_note("note correct-horse")
+        out.print_line("line Vb27kQe90sLm4431")
+        out.defer_note("note Vb27kQe90sLm4431")
         for _ in range(2):
-            out.warn("Failed.", "Cause: correct-horse")
+            out.warn("Failed.", "Cause: Vb27kQe90sLm4431")
     assert (out.notes, out.warnings) == (["line ***", "note ***"], ["Failed. Cause: ***"])
     assert capsys.readouterr() == ("", "")
 

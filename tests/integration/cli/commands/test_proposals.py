@@ -132,7 +132,7 @@ def test_rule_is_previewed_stored_once_and_withdrawn(shop: Shop) -> None:
 
     shop.session.redactor.add(REASON)
     withdrawal = propose_rule_withdrawal(shop.session, [shop.queue])
-    assert '-reason = "***"' in withdrawal.rule_diff
+    assert "-reason = '***'" in withdrawal.rule_diff
     assert [item.id for item in withdrawal.apply().still_open] == [shop.queue]
 
 
@@ -176,8 +176,12 @@ def test_stored_findings_include_ended_ones_and_omit_unknown_ids(shop: Shop) -> 
 
 
 def test_scan_says_why_it_was_skipped_or_failed(shop: Shop) -> None:
-    shop.session.redactor.add("correct-horse")
-    shop.scanner.side_effect = [{}, {"skipped": "busy"}, DriftwardenError("The scan failed: correct-horse")]
+    shop.session.redactor.add("Vb27kQe90sLm4431")
+    shop.scanner.side_effect = [
+        {},
+        {"skipped": "busy"},
+        DriftwardenError("The scan failed: Vb27kQe90sLm4431"),
+    ]
     results = [scan_stack(shop.session, shop.stack.id) for _ in range(3)]
     assert results == ["", "Skipped: busy.", "The scan failed: ***"]
 
