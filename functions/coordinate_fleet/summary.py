@@ -47,7 +47,7 @@ from driftwarden.fleet.report.document import (
 )
 from driftwarden.fleet.report.rows import add_default_owner, mark_not_scanned
 from driftwarden.fleet.report.unwatched import find_unwatched_accounts, find_unwatched_buckets
-from driftwarden.pages.status import render_fleet_page
+from driftwarden.pages.status import render_status_page
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.conditional import build_unreadable_error
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
@@ -138,7 +138,7 @@ def _build_report(
 def _store_report(bucket: ReportBucket, fleet: str, report: FleetReport) -> None:
     """Store the JSON report and its page. If the page cannot be rendered, both say so."""
     try:
-        page = render_fleet_page(report, bucket.get_url)
+        page = render_status_page(report, bucket.get_url)
     except Exception as error:
         warning = log_error(f"Fleet {fleet}: {describe_page_error(error)}")
         page = render_missing_page(warning)

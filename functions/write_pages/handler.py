@@ -14,7 +14,7 @@ from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recen
 from driftwarden.fleet.report.collect import StoredResults
 from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.pages.history import render_history_page
-from driftwarden.pages.status import render_fleet_page
+from driftwarden.pages.status import render_status_page
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.keys import (
     EVENT_CACHE_KEY,
@@ -109,9 +109,8 @@ def _write_status_page(environment: PageEnvironment, now: datetime) -> None:
     listed = parse_stack_paths(environment.settings.stacks)
     nested = {stack for stack in results.modified if listed.intersection(stack.with_ancestors)}
     report = build_fleet_report(results.collect_rows(listed | nested, (), now), now=now)
-    fleets = environment.settings.fleets
     _store_page(
-        bucket, STATUS_PAGE_KEY, lambda: render_fleet_page(report, bucket.get_url, fleets, is_scheduled=True)
+        bucket, STATUS_PAGE_KEY, lambda: render_status_page(report, bucket.get_url, is_scheduled=True)
     )
 
 

@@ -23,7 +23,7 @@ from driftwarden.fleet.report.collect import StoredResults
 from driftwarden.fleet.report.document import FleetReport, StackRow
 from driftwarden.fleet.report.edits import convert_row
 from driftwarden.fleet.report.rows import build_finding_row
-from driftwarden.pages.status import render_fleet_page
+from driftwarden.pages.status import render_status_page
 from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import html
@@ -55,7 +55,7 @@ def download_pages(report: FleetReport, reports: ReportBucket, directory: Path) 
     urls = {row.report_key: path for row, path in zip(report.stacks, paths, strict=True)}
     (directory / "index.json").write_bytes(report.to_json_bytes())
     index = directory / "index.html"
-    index.write_bytes(render_fleet_page(report, lambda key: urls.get(key, "")))
+    index.write_bytes(render_status_page(report, lambda key: urls.get(key, "")))
     return index
 
 

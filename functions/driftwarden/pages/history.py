@@ -1,21 +1,24 @@
-"""The newest events as a self-contained HTML page, with one row for each edit."""
+"""The newest events, with one row for each edit: the history page in S3, and that of the UI."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final, NamedTuple
+from functools import cached_property
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.log.description import EventEntry, describe_events, sort_events
 from driftwarden.findings.log.event import RECENT_DAYS, SCAN_EVENTS, EventType, FindingEvent
 from driftwarden.findings.log.recent import RecentEvents
 from driftwarden.findings.log.timelines import EditState, EditTimeline, build_timelines
+from driftwarden.fleet.report.document import FleetReport
+from driftwarden.fleet.report.edits import StackEdit
+from driftwarden.pages.stacks import StackView
 from driftwarden.reports.description import describe_level
-from driftwarden.reports.html_page import render_page
 from driftwarden.reports.page_parts import TextList
 from driftwarden.reports.storage.keys import PAGES, STATUS_PAGE_KEY, build_stack_path
 
@@ -38,25 +41,47 @@ class _Step(NamedTuple):
     links: dict[str, str]
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _Row:
-    """One edit, or one failed or incomplete scan.
+@dataclass(frozen=True)
+class HistoryRow:
+    """One edit, or one failed or incomplete scan. It is worded on demand."""
 
-    Attributes:
-        subject: One event for each finding, with the title and the severity of the row.
-        marks: Those of the approved writes, such as `REOPENS ACCESS`.
-        is_requested: A request to revert it has neither an outcome nor expired.
-        found_at: When a scan found the edit, if no step says so.
-    """
+    timeline: EditTimeline
 
-    subject: EventEntry
-    state: EditState
-    made: EventEntry | None
-    closed: EventEntry | None
-    marks: list[str]
-    is_requested: bool
-    found_at: datetime | None
-    steps: list[_Step]
+    @cached_property
+    def subject(self) -> EventEntry:
+        """One event for each finding, with the severity of the row."""
+        return _select_subject(self.timeline)
+
+    @property
+    def state(self) -> EditState:
+        return self.timeline.state
+
+    @property
+    def made(self) -> EventEntry | None:
+        return _describe(self.timeline.made)
+
+    @property
+    def closed(self) -> EventEntry | None:
+        return _describe(self.timeline.closed)
+
+    @property
+    def marks(self) -> list[str]:
+        """Those of the approved writes, such as `REOPENS ACCESS`."""
+        approvals = (event for event in self.timeline.events if event.event is EventType.APPROVED)
+        return sorted({event.mark for event in approvals if event.mark})
+
+    @property
+    def found_at(self) -> datetime | None:
+        """When a scan found the edit, if no step says so."""
+        events = self.timeline.events
+        time = min((event.first_seen for event in events if event.first_seen), default=None)
+        if time and any(event.event is EventType.OPENED and event.occurred_at <= time for event in events):
+            return None
+        return time
+
+    @property
+    def steps(self) -> list[_Step]:
+        return list(_iter_steps(self.timeline.events, self.subject))
 
     @property
     def level(self) -> SeverityLevel | None:
@@ -71,45 +96,77 @@ class _Row:
         remains_live = self.closed is not None and self.closed.first.remains_live
         return describe_level(self.level, is_over=self.state.is_over, remains_live=remains_live)
 
+    def is_requested(self, now: datetime) -> bool:
+        """Return whether a request to revert it has neither an outcome nor expired."""
+        return self.state is EditState.OPEN and _has_open_request(self.timeline.events, now)
+
+    def find_title(self, stacks: Mapping[StackId, StackView]) -> str:
+        """Return the title that the status gives a live edit, or else that of the log."""
+        if edit := self.find_live_edit(stacks):
+            return edit.describe().title
+        return self.subject.edit_title
+
+    def find_live_edit(self, stacks: Mapping[StackId, StackView]) -> StackEdit | None:
+        """Return its findings in the status, unless it is over."""
+        first = self.subject.first
+        stack = stacks.get(first.stack_id)
+        if stack is None or self.state.is_over or first.finding_id not in stack.edits_by_id:
+            return None
+        # The status also joins the findings of different scans, and each of those has its own row here.
+        ids = {event.finding_id for event in self.subject.events}
+        edit = stack.edits_by_id[first.finding_id]
+        return edit._replace(findings=[row for row in edit.findings if row.id in ids])
+
+
+def list_history_rows(recent: RecentEvents) -> list[HistoryRow]:
+    """Return one row for each edit. The one with the latest event is first."""
+    return list(map(HistoryRow, build_timelines(sort_events(recent.events))))
+
 
 def render_history_page(
-    recent: RecentEvents, deployment: str, get_url: Callable[[str], str], now: datetime
+    recent: RecentEvents,
+    deployment: str,
+    get_url: Callable[[str], str],
+    now: datetime,
+    report: FleetReport | None = None,
 ) -> bytes:
-    """Render all loaded events as UTF-8 HTML. `get_url` converts a key of the reports bucket to a link."""
-    events = sort_events(recent.events)
+    """Render all loaded events as a self-contained page in UTF-8.
+
+    Args:
+        recent: The events.
+        deployment: The name for the printed command.
+        get_url: Converts a key of the reports bucket to a link.
+        now: When the page is written.
+        report: The present status, which has the titles of the live edits.
+    """
+    # Imported lazily: only HTML output needs the template engine.
+    from driftwarden.reports.html_page import render_page
+
+    stacks = {}
+    if report:
+        stacks = {row.stack_id: StackView(row) for row in report.stacks}
     return render_page(
         "history.html.j2",
-        rows=[_lay_out(timeline, now) for timeline in build_timelines(events)],
-        events=events,
-        states=list(EditState),
-        days=RECENT_DAYS,
-        written_at=now,
+        **summarize_history(recent, deployment),
+        rows=list_history_rows(recent),
+        stacks=stacks,
+        now=now,
         get_url=get_url,
         status_url=get_url(STATUS_PAGE_KEY),
-        has_older=recent.has_older,
-        omitted=TextList("some events are not shown", recent.omitted, is_urgent=True),
-        command=format_cli_command(deployment, "history", "--since", recent.first_day),
     )
 
 
-def _lay_out(timeline: EditTimeline, now: datetime) -> _Row:
-    events = timeline.events
-    subject = _select_subject(timeline)
-    found_at = min((event.first_seen for event in events if event.first_seen), default=None)
-    if found_at and any(
-        event.event is EventType.OPENED and event.occurred_at <= found_at for event in events
-    ):
-        found_at = None
-    return _Row(
-        subject=subject,
-        state=timeline.state,
-        made=_describe(timeline.made),
-        closed=_describe(timeline.closed),
-        marks=sorted({event.mark for event in events if event.mark and event.event is EventType.APPROVED}),
-        is_requested=timeline.state is EditState.OPEN and _has_open_request(events, now),
-        found_at=found_at,
-        steps=list(_iter_steps(events, subject)),
-    )
+def summarize_history(recent: RecentEvents, deployment: str) -> dict[str, Any]:
+    """Return the template's values that say which events the page has."""
+    times = (event.occurred_at for events in recent.events.values() for event in events)
+    return {
+        "states": list(EditState),
+        "days": RECENT_DAYS,
+        "oldest": min(times, default=None),
+        "has_older": recent.has_older,
+        "omitted": TextList("some events are not shown", recent.omitted, is_urgent=True),
+        "command": format_cli_command(deployment, "history", "--since", recent.first_day),
+    }
 
 
 def _describe(event: FindingEvent | None) -> EventEntry | None:

@@ -1,101 +1,198 @@
-"""The fleet report as a self-contained HTML page, with identical edits grouped."""
+"""The overview of all stacks: the status page in S3, and the first page of the UI."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
-from typing import Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
-from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.names import format_count, join_names, truncate_list
+from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.grouping import group_by
-from driftwarden.fleet.report.document import GOOD, LEVELS, FleetReport, StackRow, UnwatchedItem
-from driftwarden.fleet.report.edits import StackEdit, describe_total, list_edits
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.log.recent import RecentEvents
+from driftwarden.fleet.report.document import FleetReport, UnwatchedItem
+from driftwarden.fleet.report.edits import StackEdit, describe_total
 from driftwarden.fleet.report.problems import list_problems
-from driftwarden.reports.display import format_gap_count, format_levels
-from driftwarden.reports.page_parts import Row, TextList, lay_out_entry
-from driftwarden.reports.storage.keys import HISTORY_PAGE_KEY, build_fleet_key
+from driftwarden.pages.chart import Chart, build_chart
+from driftwarden.pages.history import list_history_rows
+from driftwarden.pages.stacks import StackView, lay_out_edit, list_stack_views, sort_edits
+from driftwarden.reports.display import format_gap_count
+from driftwarden.reports.page_parts import TextList
+from driftwarden.reports.storage.keys import HISTORY_PAGE_KEY
 
 MAX_ROWS: Final = 1_000
-"""Groups per severity, and entries per other list. It keeps the page responsive in a browser."""
+"""Distinct edits per fleet and severity, and entries per other list. It keeps a stored page responsive."""
 _MAX_FINDINGS: Final = 10_000
 _MAX_EXAMPLES: Final = 10
-"""If a page has more than `_MAX_FINDINGS`, each group lists only this many edits."""
+"""If a fleet has more than `_MAX_FINDINGS`, a stored page lists an edit for only this many resources."""
 _MAX_NAMES: Final = 3
-_UNKNOWN: Final = "unknown"
+_MIN_SHARING_STACKS: Final = 3
+"""An edit in only two stacks, such as staging and production, is easier to find under each of them."""
 
 
-def render_fleet_page(
+class SharedEdit(NamedTuple):
+    """The same edit in several stacks. `listed` are those of `edits` that the page has room for."""
+
+    edits: Sequence[StackEdit]
+    listed: Sequence[StackEdit]
+
+    @property
+    def level(self) -> SeverityLevel:
+        return self.edits[0].level
+
+    @property
+    def description(self) -> str:
+        """A text such as `4 times, in 3 stacks of 1 account: Shop, Blog, Wiki`."""
+        stacks = dict.fromkeys(edit.stack.stack_id for edit in self.edits)
+        accounts = format_count(len({stack.account for stack in stacks}), "account")
+        names = join_names(list(dict.fromkeys(stack.name for stack in stacks)), _MAX_NAMES)
+        return f"{len(self.edits):,} times, in {format_count(len(stacks), 'stack')} of {accounts}: {names}"
+
+
+class StackCard(NamedTuple):
+    """A stack with the edits that the overview lists under it.
+
+    Attributes:
+        shared: Number of its open edits that are part of a `SharedEdit`.
+        omitted: Number of its other edits that are not listed.
+    """
+
+    stack: StackView
+    edits: Sequence[StackEdit]
+    suppressed: Sequence[StackEdit]
+    shared: int
+    omitted: int
+
+    @property
+    def rank(self) -> int:
+        """That of its worst severity, apart from the shared edits. A problem of its scan counts as high."""
+        levels = [edit.level for edit in self.edits[:1]]
+        if self.stack.row.omitted:
+            levels += self.stack.row.omitted.levels
+        if self.stack.scan_problem:
+            levels.append(SeverityLevel.HIGH)
+        return min((level.rank for level in levels), default=len(SeverityLevel))
+
+
+def render_status_page(
     report: FleetReport,
     get_url: Callable[[str], str],
-    fleets: Sequence[str] = (),
+    recent: RecentEvents | None = None,
     *,
     is_scheduled: bool = False,
+    deployment: str = "",
 ) -> bytes:
-    """Render a fleet report as UTF-8 HTML.
+    """Render a report as a self-contained page in UTF-8.
 
     Args:
-        report: The report. The page counts the entries that it has no room for.
+        report: The report. The page counts the edits that it has no room for.
         get_url: Converts a key of the reports bucket to a link, or to "" if there is none.
-        fleets: The fleets whose stacks the report lacks. The page links to theirs.
+        recent: The events for the chart. Without them, the page has none.
         is_scheduled: The page says when it is written again.
+        deployment: The name for the printed commands. The default is that of the stacks' scanners.
     """
     # Imported lazily: only HTML output needs the template engine.
     from driftwarden.reports.html_page import render_page
 
-    counts = Counter(level for stack in report.stacks for level in stack.severities)
-    suppressed_count = sum(len(stack.suppressed) for stack in report.stacks)
-    max_members = _MAX_FINDINGS
-    if counts.total() + suppressed_count > _MAX_FINDINGS:
-        max_members = _MAX_EXAMPLES
-    deployment = next((stack.deployment for stack in report.stacks if stack.scanned_at), DEFAULT_DEPLOYMENT)
+    chart = None
+    if recent:
+        chart = build_chart(list_history_rows(recent), recent, parse_timestamp(report.generated_at).date())
+    if not deployment:
+        deployment = next((row.deployment for row in report.stacks if row.scanned_at), DEFAULT_DEPLOYMENT)
+    stacks = list_stack_views(report)
+    listed = _select_listed(stacks)
+    shared = list_shared_edits(stacks, listed)
     return render_page(
-        "fleet.html.j2",
-        report=report,
+        "status.html.j2",
+        **summarize_status(report, stacks, chart),
+        shared=shared,
+        cards=list_cards(stacks, shared, listed),
         is_scheduled=is_scheduled,
         history_url=get_url(HISTORY_PAGE_KEY),
-        total=describe_total(report),
-        counts=counts,
-        suppressed_count=suppressed_count,
-        fleet_urls={name: get_url(build_fleet_key(name, "latest.html")) for name in fleets},
-        problems=[
-            TextList(problem.title, truncate_list(problem.lines, MAX_ROWS), is_urgent=True)
-            for problem in list_problems(report)
-        ],
-        uncompared=[
-            part._replace(items=truncate_list(part.items, MAX_ROWS)) for part in _iter_uncompared(report)
-        ],
-        open_groups=_group_edits(list_edits(report)),
-        suppressed_groups=_group_edits(list_edits(report, suppressed=True)),
-        max_rows=MAX_ROWS,
-        max_members=max_members,
-        stack_levels=(*LEVELS, _UNKNOWN),
-        rate_stack=_rate_stack,
         get_url=get_url,
-        lay_out=partial(_lay_out, get_url=get_url),
-        describe_group=_describe_group,
-        compute_key=compute_finding_key,
+        lay_out=partial(lay_out_edit, get_url=get_url),
         format_command=partial(format_cli_command, deployment),
-        format_gap_count=format_gap_count,
-        format_levels=format_levels,
     )
 
 
-def _rate_stack(stack: StackRow) -> str:
-    """Return the highest severity of a stack's findings. Its `level` also counts a problem of its scan."""
-    if not stack.has_scan_problem:
-        return stack.level or GOOD
-    return next(iter(stack.severities), _UNKNOWN)
+def summarize_status(report: FleetReport, stacks: Sequence[StackView], chart: Chart | None) -> dict[str, Any]:
+    """Return the template's values for all that precedes the stacks. No search changes them."""
+    return {
+        "report": report,
+        "total": describe_total(report),
+        "counts": Counter(level for stack in stacks for level in stack.levels),
+        "drifted": sum(1 for stack in stacks if stack.levels and not stack.row.ref.is_placeholder),
+        "has_unmanaged": any(stack.levels and stack.row.ref.is_placeholder for stack in stacks),
+        "chart": chart,
+        "regions": sorted({stack.row.region for stack in stacks}),
+        "problems": [
+            TextList(problem.title, truncate_list(problem.lines, MAX_ROWS), is_urgent=True)
+            for problem in list_problems(report)
+        ],
+        "uncompared": [
+            part._replace(items=truncate_list(part.items, MAX_ROWS)) for part in _iter_uncompared(report)
+        ],
+    }
 
 
-def _group_edits(edits: Sequence[StackEdit]) -> list[list[list[StackEdit]]]:
-    """Return, for each severity, the groups of identical edits. The largest is first."""
-    by_level = group_by(edits, lambda edit: edit.findings[0].severity)
-    return [
-        sorted(group_by(own, _identify_values).values(), key=len, reverse=True) for own in by_level.values()
-    ]
+def list_shared_edits(stacks: Sequence[StackView], listed: Collection[str]) -> list[SharedEdit]:
+    """Return the open edits that many stacks have, in the order of `sort_edits`. `listed` has edits' ids."""
+    shared = []
+    edits = sort_edits(edit for stack in stacks for edit in stack.edits)
+    for group in group_by(edits, _identify_values).values():
+        members = [edit for edit in group if edit.id in listed]
+        if members and len({edit.stack.stack_id for edit in group}) >= _MIN_SHARING_STACKS:
+            shared.append(SharedEdit(group, members))
+    return shared
+
+
+def find_shared_edit(stacks: Sequence[StackView], edit_id: str) -> SharedEdit | None:
+    """Return all open edits that are the same as one of them, or None if that one is not open."""
+    edits = sort_edits(edit for stack in stacks for edit in stack.edits)
+    for group in group_by(edits, _identify_values).values():
+        if any(edit.id == edit_id for edit in group):
+            return SharedEdit(group, group)
+    return None
+
+
+def list_cards(
+    stacks: Sequence[StackView], shared: Sequence[SharedEdit], listed: Collection[str]
+) -> list[StackCard]:
+    """Return each stack with those of its edits that are `listed` and not `shared`, the worst first."""
+    shared_ids = {edit.id for group in shared for edit in group.edits}
+    cards = []
+    for stack in stacks:
+        own = [edit for edit in stack.edits if edit.id not in shared_ids]
+        edits = [edit for edit in own if edit.id in listed]
+        suppressed = [edit for edit in stack.suppressed if edit.id in listed]
+        omitted = len(own) + len(stack.suppressed) - len(edits) - len(suppressed)
+        cards.append(StackCard(stack, edits, suppressed, len(stack.edits) - len(own), omitted))
+    # The stack that has just alerted must not be on a later page than others with the same severity.
+    cards.sort(key=lambda card: [edit.found_at for edit in card.edits[:1]], reverse=True)
+    return sorted(cards, key=lambda card: card.rank)
+
+
+def _select_listed(stacks: Sequence[StackView]) -> set[str]:
+    """Return the ids of the edits on a stored page. No fleet displaces those of another."""
+    listed: set[str] = set()
+    for fleet in group_by(stacks, lambda stack: stack.row.fleet).values():
+        edits = [edit for stack in fleet for edit in (*stack.edits, *stack.suppressed)]
+        if sum(len(edit.findings) for edit in edits) > _MAX_FINDINGS:
+            parts = group_by(edits, lambda edit: (edit.level, bool(edit.findings[0].suppression)))
+            edits = [edit for part in parts.values() for edit in _iter_examples(part)]
+        listed.update(edit.id for edit in edits)
+    return listed
+
+
+def _iter_examples(edits: Sequence[StackEdit]) -> Iterator[StackEdit]:
+    """Yield the newest edits, and then the most widespread and the oldest."""
+    yield from sort_edits(edits)[:MAX_ROWS]
+    oldest = sorted(edits, key=lambda edit: edit.findings[0].first_seen)
+    for group in sorted(group_by(oldest, _identify_values).values(), key=len, reverse=True)[:MAX_ROWS]:
+        yield from group[:_MAX_EXAMPLES]
 
 
 def _identify_values(edit: StackEdit) -> tuple[object, ...]:
@@ -103,25 +200,8 @@ def _identify_values(edit: StackEdit) -> tuple[object, ...]:
     values = []
     for row in edit.findings:
         summary = "" if row.summary_lead else row.summary
-        values.append((row.rule, summary, row.variant, row.is_partly_undone))
+        values.append((row.severity, row.rule, summary, row.variant, row.is_partly_undone))
     return tuple(sorted(values))
-
-
-def _describe_group(edits: Sequence[StackEdit]) -> str:
-    """Return `4 times, in 2 stacks of 1 account: Shop, Blog`."""
-    stacks = dict.fromkeys(edit.stack.stack_id for edit in edits)
-    accounts = format_count(len({stack.account for stack in stacks}), "account")
-    names = join_names(list(dict.fromkeys(stack.name for stack in stacks)), _MAX_NAMES)
-    return f"{len(edits):,} times, in {format_count(len(stacks), 'stack')} of {accounts}: {names}"
-
-
-def _lay_out(edit: StackEdit, get_url: Callable[[str], str]) -> Row:
-    keys = filter(None, (edit.findings[0].report_key, edit.stack.report_key))
-    url = next(filter(None, map(get_url, keys)), "")
-    row = lay_out_entry(edit.describe(), {"Report": url}, edit.stack.stack_id)
-    if edit.stack.owner:
-        row.footnote = f"Owner: {edit.stack.owner}"
-    return row
 
 
 def _iter_uncompared(report: FleetReport) -> Iterator[TextList]:

@@ -15,30 +15,39 @@ from typing import Any, Final
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.model import SeverityLevel
+from driftwarden.reports.display import format_levels
 from driftwarden.version import __version__
 
 _TEMPLATES: Final = Path(__file__).with_name("templates")
 
 
+def build_policy(form_action: str = "'none'") -> str:
+    """Return the Content Security Policy of all pages. Only those of the UI submit forms."""
+    style = _compute_csp_hash(_read_asset("style.css"))
+    script = _compute_csp_hash(_read_asset("page.js"))
+    return (
+        f"default-src 'none'; style-src '{style}'; script-src '{script}'; "
+        f"base-uri 'none'; form-action {form_action}"
+    )
+
+
 def render_page(template: str, **values: Any) -> bytes:
-    """Render a file from `templates/` as UTF-8, escaping HTML and control characters in `values`."""
-    style = _read_asset("style.css")
-    script = _read_asset("page.js")
+    """Render a file from `templates/` as UTF-8, escaping HTML and control characters in `values`.
+
+    The value `ui` adds the navigation and the links of `driftwarden ui`. A stored page has none.
+    """
     parts = (
         _get_environment()
         .get_template(template)
         .generate(
-            policy=(
-                f"default-src 'none'; style-src '{_compute_csp_hash(style)}'; "
-                f"script-src '{_compute_csp_hash(script)}'; "
-                "base-uri 'none'; form-action 'none'"
-            ),
+            policy=build_policy(),
             # Safe to leave unescaped: these are packaged assets, not user input.
-            style=Markup(style),  # noqa: S704
-            script=Markup(script),  # noqa: S704
+            style=Markup(_read_asset("style.css")),  # noqa: S704
+            script=Markup(_read_asset("page.js")),  # noqa: S704
             version=__version__,
             **values,
         )
@@ -57,8 +66,13 @@ def _get_environment() -> Environment:
         finalize=_escape_value,
         undefined=StrictUndefined,
         trim_blocks=True,
+        lstrip_blocks=True,
     )
     environment.globals["levels"] = list(SeverityLevel)
+    environment.globals["ui"] = None
+    environment.filters["format_count"] = format_count
+    environment.filters["format_levels"] = format_levels
+    environment.filters["format_number"] = "{:,}".format
     environment.filters["format_time"] = format_time
     environment.filters["format_timestamp"] = format_timestamp
     environment.filters["keep_words_whole"] = _keep_words_whole

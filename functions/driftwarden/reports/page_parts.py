@@ -42,13 +42,14 @@ class Change(NamedTuple):
 
 @dataclass(slots=True, kw_only=True)
 class Row:
-    """One edit. The fields up to `time` are always visible, and the others once the reader expands it.
+    """One edit. The fields up to `badge` are always visible, and the others once the reader expands it.
 
     Attributes:
         is_open: Otherwise, the row does not have the color of its severity.
         stack: None on a page that names the stack in a heading.
         time: A timestamp, or "".
         time_label: Says what the time is, such as `found`. Empty for the time of the author's write.
+        badge: The state of the edit, such as `Revert requested`, unless it is simply open.
         links: URLs by label. An empty URL is left out.
         other_steps: These are folded again.
     """
@@ -62,6 +63,7 @@ class Row:
     author: str
     time: str
     time_label: str = ""
+    badge: str = ""
     changes: Sequence[Change]
     sentences: Sequence[str] = ()
     links: Mapping[str, str] = field(default_factory=dict)

@@ -282,6 +282,13 @@ class StackCommands:
         )
         return is_from_state and not finding.revertible and MASK in iter_strings(finding.expected)
 
+    def build_keep_step(self, finding: Finding, *arguments: str, is_from_app: bool) -> NextStep:
+        """Return `keep` as it is run for a CDK app, or else for a template file."""
+        if is_from_app or self.ref.source is SourceKind.CDKD:
+            return NextStep("To see what to set in the CDK app", self.format_keep(finding, *arguments))
+        command = self.format_keep(finding, "--template", "FILE", *arguments)
+        return NextStep("To write it into your template FILE (prints a diff)", command)
+
     def format_keep(self, finding: Finding, *arguments: str) -> str:
         """Return a `keep` command for one finding, with further arguments such as `--template`."""
         words = ["keep", self.ref.name, *arguments, "--only", finding.id, "--stack-region", self.ref.region]

@@ -427,7 +427,7 @@ def test_preceding_fleet_takes_only_the_stacks_of_its_own_state_bucket(
 def test_report_says_that_the_page_could_not_be_rendered(
     fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("coordinate_fleet.summary.render_fleet_page", Mock(side_effect=TypeError(SECRET)))
+    monkeypatch.setattr("coordinate_fleet.summary.render_status_page", Mock(side_effect=TypeError(SECRET)))
     key = fleet.run()["report"]
     for body in map(fleet.harness.body, (key, key.replace(".json", ".html"))):
         assert "The HTML page could not be rendered" in body

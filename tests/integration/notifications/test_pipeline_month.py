@@ -53,7 +53,7 @@ class Month:
         self.account.on_write = self._fleet.log_write
         self._read_count = 0
         # No alert depends on the status page, which is slow to render.
-        monkeypatch.setattr("coordinate_fleet.summary.render_fleet_page", lambda *_: b"")
+        monkeypatch.setattr("coordinate_fleet.summary.render_status_page", lambda *_: b"")
 
     def play(self, *, is_answered: bool) -> None:
         steps = self.account.plan_month()

@@ -104,7 +104,7 @@ def test_failed_page_fails_the_run_but_not_the_other_page(
 
 
 def test_page_that_cannot_be_rendered_says_so(shop: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("write_pages.handler.render_fleet_page", Mock(side_effect=TypeError))
+    monkeypatch.setattr("write_pages.handler.render_status_page", Mock(side_effect=TypeError))
     with pytest.raises(PublishError, match="could not be rendered"):
         write_page(shop, "Shop")
     assert b"could not be rendered" in shop.objects[PAGE]
@@ -179,7 +179,7 @@ def test_finding_that_arrives_during_a_run_is_on_the_next_page(
         return b""
 
     with monkeypatch.context() as patch:
-        patch.setattr("write_pages.handler.render_fleet_page", store_scan)
+        patch.setattr("write_pages.handler.render_status_page", store_scan)
         write_page(shop, "Shop")
     assert "43117" in write_page(shop, "Shop")
 

@@ -20,7 +20,7 @@ from driftwarden.fleet.report.rows import build_row
 from driftwarden.notifications.digest.document import DigestMessage
 from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding
 from driftwarden.notifications.digest.page import render_digest_page
-from driftwarden.pages.status import render_fleet_page
+from driftwarden.pages.status import render_status_page
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
 from driftwarden.reports.storage.location import ReportLocation
@@ -55,7 +55,7 @@ def render_sample_pages() -> dict[str, str]:
     row = build_row(history)
     row.findings[:] = [replace(item, who=_WRITES.get(item.logical_id)) for item in row.findings]
     pages = {
-        "status": render_fleet_page(build_fleet_report([row], now=FINISHED), "#{}".format, ["sandboxes"]),
+        "status": render_status_page(build_fleet_report([row], now=FINISHED), "#{}".format),
         "report": FORMATS["html"]([scan]),
         "digest": _render_digest(history),
     }

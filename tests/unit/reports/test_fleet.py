@@ -27,7 +27,7 @@ from driftwarden.fleet.report.document import (
 from driftwarden.fleet.report.edits import describe_total
 from driftwarden.fleet.report.rows import build_row, build_unscanned_row
 from driftwarden.pages import status as fleet_pages
-from driftwarden.pages.status import render_fleet_page
+from driftwarden.pages.status import render_status_page
 from driftwarden.reports.document import ScanReport
 from scripts.generate.json_schemas import render_schema
 from tests.support.findings.timelines import (
@@ -166,26 +166,26 @@ def test_only_a_policy_that_lost_a_grant_is_partly_undone(timeline: ScanTimeline
             path=("AssumeRolePolicyDocument",), expected={"Statement": []}, live={"Statement": statements}
         )
         timeline.scan(make_finding(Outcome.DRIFTED, "Role", "AWS::IAM::Role", changes=(change,)))
-        page = render_fleet_page(build_fleet_report([build_row(timeline.history)], now=NOW), str)
+        page = render_status_page(build_fleet_report([build_row(timeline.history)], now=NOW), str)
         assert (b">partly undone: " in page) is (len(statements) == 1)
     assert timeline.history.findings[0].status.is_partly_undone
 
 
 class TestHtmlPage:
     def test_is_self_contained_and_accessible(self, report: FleetReport) -> None:
-        page = ParsedPage(render_fleet_page(report, "#{}".format).decode())
+        page = ParsedPage(render_status_page(report, "#{}".format).decode())
         assert_strict_csp(page)
         assert_self_contained(page)
         assert_accessible(page)
 
     def test_hostile_text_is_escaped(self, report: FleetReport) -> None:
-        text = render_fleet_page(report, "#{}".format).decode()
+        text = render_status_page(report, "#{}".format).decode()
         assert text.count("&lt;img src=x") == 3
         assert "<img" not in text
         assert "\x1b" not in text
 
     def test_lists_coverage_gaps(self, report: FleetReport) -> None:
-        text = render_fleet_page(report, "#{}".format).decode()
+        text = render_status_page(report, "#{}".format).decode()
         assert "sandbox, account 444455556666" in text
         assert "the role cannot be assumed" in text
         assert "<b>2</b> without owner" in text
@@ -197,7 +197,7 @@ class TestHtmlPage:
             )
             for name, value in (("A", 60), ("B", 60), ("C", "x" * 50), ("D", "y" * 50))
         ]
-        text = render_fleet_page(build_fleet_report(rows, now=NOW), "#{}".format).decode()
+        text = render_status_page(build_fleet_report(rows, now=NOW), "#{}".format).decode()
         assert "<b>4</b> critical" in text
         assert re.findall(r"\d times, in [^<]*", text) == [
             "4 times, in 4 stacks of 1 account: A, B, C and 1 more",
@@ -214,6 +214,6 @@ class TestHtmlPage:
             report.stacks[0].findings.append(
                 replace(first, id=str(number), logical_id=str(number), variant=variant)
             )
-        text = render_fleet_page(report, "#{}".format).decode()
+        text = render_status_page(report, "#{}".format).decode()
         assert re.findall(r"(\d+) more are not shown", text) == ["7", "2"]
         assert "2 more stacks are in the JSON document, 1 of them with findings" in text

@@ -1,1 +1,5 @@
-"""The web pages of `driftwarden ui`. `server.py` serves them, and `guard.py` decides who may use them."""
+"""The web pages of `driftwarden ui`. Start at `app.py`, which has the URLs.
+
+`lists.py`, `edits.py` and `plans.py` handle them, with the data in `workspace.py`. `server.py` serves the
+pages, and `guard.py` decides who may use them.
+"""

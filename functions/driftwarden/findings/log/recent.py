@@ -67,6 +67,7 @@ class RecentEvents:
         omitted: A sentence about each newer part of the log that is missing.
         errors: Those of the sentences whose cause is a failed read.
         bodies: The content of the next `EventCache`.
+        incomplete_days: The days of the objects that `omitted` names.
     """
 
     first_day: str
@@ -75,6 +76,14 @@ class RecentEvents:
     omitted: list[str] = field(default_factory=list)
     errors: list[str] = field(default_factory=list)
     bodies: dict[str, str] = field(default_factory=dict)
+    incomplete_days: set[str] = field(default_factory=set)
+
+    def has_all_of(self, day: date) -> bool:
+        """Return whether every event of a day was loaded."""
+        name = day.isoformat()
+        if self.has_older and all(item.day >= name for item in self.events):
+            return False
+        return name not in self.incomplete_days
 
 
 def list_recent_objects(bucket: ReportBucket, today: date) -> LogListing:
@@ -117,12 +126,14 @@ def load_recent_events(bucket: ReportBucket, listing: LogListing, cached: Mappin
     for item, body in zip(selected, map_concurrently(read, selected), strict=True):
         if isinstance(body, PublishError):
             recent.errors.append(str(body))
+            recent.incomplete_days.add(item.day)
             continue
         recent.bodies[item.key] = body
         content = body.encode()
         recent.events[item] = list(item.parse(content))
         if len(recent.events[item]) < len(content.splitlines()):
             recent.omitted.append(f"{item.key} has lines that are not valid events.")
+            recent.incomplete_days.add(item.day)
     recent.omitted[:0] = recent.errors
     return recent
 
@@ -148,6 +159,7 @@ def _select_newest(objects: Sequence[LogObject], recent: RecentEvents) -> list[L
     for item in objects:
         if item.size > _MAX_OBJECT_BYTES:
             recent.omitted.append(f"{item.key} has too many events for this page.")
+            recent.incomplete_days.add(item.day)
             continue
         total_bytes += item.size
         if total_bytes > MAX_BYTES:

@@ -82,13 +82,14 @@ def render_plan(payload: dict[str, Any], *, compact: bool = False) -> Iterator[s
         yield from _render_edit(edit, writes, compact=compact)
     for section in ("resources", "removals"):
         for entry in payload[section]:
-            yield from _render_resource_notes(entry)
+            yield from render_resource_notes(entry)
         yield from render_omitted(payload, section, "the plan")
 
-    yield from _render_refusals(payload)
+    yield from render_refusals(payload)
 
 
-def _render_refusals(payload: dict[str, Any]) -> Iterator[str]:
+def render_refusals(payload: dict[str, Any]) -> Iterator[str]:
+    """Yield the lines about the findings that a plan leaves out."""
     for entry in payload["refused"]:
         yield f"NOT REVERTED: {parse_resource_fields(entry)}: {entry['reason']}"
         yield from (f"    {finding}" for finding in entry["findings"])
@@ -122,7 +123,8 @@ def _render_edit(
         yield f"  About the edit: {' '.join(edit['sentences'])}"
 
 
-def _render_resource_notes(entry: dict[str, Any]) -> Iterator[str]:
+def render_resource_notes(entry: dict[str, Any]) -> Iterator[str]:
+    """Yield the lines about a resource's omitted writes and unchanged values."""
     resource = parse_resource_fields(entry).name
     if "changesMore" in entry:
         yield f"  ... and {format_count(entry['changesMore'], 'more write')} to {resource}; see the plan."
@@ -143,10 +145,15 @@ def _render_item(item: dict[str, Any], *, compact: bool) -> Iterator[str]:
         yield from elements
 
     yield from (f"      {mark}: {item[key]}" for mark, key in MARK_KEYS.items() if key in item)
+    yield from (f"      {note}" for note in render_write_notes(item))
+
+
+def render_write_notes(item: dict[str, Any]) -> Iterator[str]:
+    """Yield what else a write changes, and its effects."""
     if notes := [item[name] for name in ("details", "dependents") if name in item]:
-        yield f"      {'; '.join(notes)}"
+        yield "; ".join(notes)
     if "effects" in item:
-        yield f"      {item['effects']}"
+        yield item["effects"]
 
 
 def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:

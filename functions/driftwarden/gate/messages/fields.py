@@ -100,7 +100,12 @@ def describe_editors(open_findings: Mapping[str, FindingDetails]) -> dict[str, s
 def build_edit_entries(
     plan: PlanContent, open_findings: Mapping[str, FindingDetails]
 ) -> list[dict[str, Any]]:
-    """Build `edits`, which describes each edit that a plan undoes, most severe first.
+    """Build `edits`, which describes the result of `list_plan_edits`."""
+    return [_build_edit_entry(edit) for edit in list_plan_edits(plan, open_findings)]
+
+
+def list_plan_edits(plan: PlanContent, open_findings: Mapping[str, FindingDetails]) -> list[Entry]:
+    """Return the edits that a plan undoes, most severe first.
 
     Args:
         plan: The redacted plan.
@@ -120,7 +125,7 @@ def build_edit_entries(
                 is_partly_undone=tracked.is_partly_undone,
             )
         planned[finding.id] = finding
-    return [_build_edit_entry(edit) for edit in describe_edits(planned.values())]
+    return describe_edits(planned.values())
 
 
 def _list_writes(plan: PlanContent) -> list[tuple[ResourceName, PlanItem]]:

@@ -1,10 +1,9 @@
 "use strict";
-(function () {
-  const form = document.getElementById("filter");
-  if (!form) { return; }
+
+// Filters a stored page. The UI's server searches instead.
+function enableFilter(form) {
   const rows = Array.from(document.querySelectorAll("[data-level]"));
   const groups = Array.from(document.querySelectorAll(".group"));
-  const shown = document.getElementById("shown");
   function apply() {
     const text = form.elements.text.value.trim().toLowerCase();
     const level = form.elements.level.value;
@@ -14,28 +13,60 @@
     for (const row of rows) {
       const matches = (!level || row.dataset.level === level) && (!category || row.dataset.category === category)
         && (!text || row.textContent.toLowerCase().includes(text));
-      row.hidden = !matches;
+      row.classList.toggle("unmatched", !matches);
       count += matches ? 1 : 0;
     }
     for (const group of groups) {
-      group.hidden = !group.querySelector("[data-level]:not([hidden])");
+      group.hidden = !group.querySelector("[data-level]:not(.unmatched)");
       if (isFiltered && count <= 100 && group.matches("details")) { group.open = true; }
     }
-    shown.textContent = isFiltered ? count + " of " + rows.length + " rows match" : "";
-  }
-  function reveal() {
-    const target = location.hash ? document.getElementById(location.hash.slice(1)) : null;
-    if (target && target.hidden) { form.reset(); apply(); }
-    if (target && target.matches("details")) { target.open = true; }
-    if (target) { target.scrollIntoView(); }
+    document.getElementById("shown").textContent = isFiltered ? count + " of " + rows.length + " rows match" : "";
   }
   form.hidden = false;
   form.addEventListener("input", apply);
-  form.addEventListener("submit", function (event) { event.preventDefault(); });
-  window.addEventListener("hashchange", reveal);
-  window.addEventListener("beforeprint", function () {
-    for (const section of document.querySelectorAll("details")) { section.open = true; }
+  form.addEventListener("submit", event => event.preventDefault());
+  window.addEventListener("hashchange", () => {
+    if (findTarget()?.closest(".unmatched, [hidden]")) { form.reset(); apply(); }
   });
   apply();
-  reveal();
-}());
+}
+
+function findTarget() {
+  return location.hash ? document.getElementById(location.hash.slice(1)) : null;
+}
+
+function revealTarget() {
+  const target = findTarget();
+  if (target?.matches("details")) { target.open = true; }
+  target?.scrollIntoView();
+}
+
+// A request can take a minute. The form says so, and cannot be sent twice.
+function showProgress(event) {
+  const button = event.submitter;
+  if (!button?.dataset.busy) { return; }
+  const label = button.textContent;
+  button.textContent = button.dataset.busy;
+  event.target.inert = true;
+  window.addEventListener("pageshow", () => {
+    button.textContent = label;
+    event.target.inert = false;
+  }, { once: true });
+}
+
+function enableCopying(button) {
+  button.hidden = !navigator.clipboard;
+  button.addEventListener("click", async () => {
+    await navigator.clipboard.writeText(button.previousElementSibling.textContent);
+    button.textContent = "Copied";
+  });
+}
+
+document.querySelectorAll(".stored #filter").forEach(enableFilter);
+document.querySelectorAll(".copy").forEach(enableCopying);
+document.addEventListener("submit", showProgress);
+window.addEventListener("hashchange", revealTarget);
+window.addEventListener("beforeprint", () => {
+  for (const section of document.querySelectorAll("details")) { section.open = true; }
+});
+revealTarget();

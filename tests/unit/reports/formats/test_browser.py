@@ -17,7 +17,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.fleet.report.rows import build_row, build_unscanned_row
-from driftwarden.pages.status import render_fleet_page
+from driftwarden.pages.status import render_status_page
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
 from tests.support.findings.events import render_hostile_history
@@ -109,7 +109,7 @@ def test_pages_fit_and_filter_without_csp_violations(
         ),
         build_unscanned_row(StackId(scan.account, scan.region, hostile.stack, SourceKind.CDKD), "x" * 300),
     ]
-    (tmp_path / "index.html").write_bytes(render_fleet_page(build_fleet_report(rows, now=FINISHED), str))
+    (tmp_path / "index.html").write_bytes(render_status_page(build_fleet_report(rows, now=FINISHED), str))
     findings = [replace(f, id=compute_finding_id(scan.stack_id, f.logical_id, "")) for f in scan.findings]
     scan = scan.model_copy(update={"findings": findings})
     (tmp_path / "report.html").write_bytes(FORMATS["html"]([scan, hostile]))

@@ -16,7 +16,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time
-from driftwarden.core.model import Outcome, SourceKind
+from driftwarden.core.model import Outcome
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST
@@ -275,12 +275,8 @@ def _offer_keep(
     if finding is None:
         return
 
-    is_cdkd = commands.ref.source is SourceKind.CDKD
-    if is_cdkd or any(item.construct_path for item in details.report.resources):
-        yield NextStep("To see what to set in the CDK app", commands.format_keep(finding))
-    else:
-        command = commands.format_keep(finding, "--template", "FILE")
-        yield NextStep("To write it into your template FILE (prints a diff)", command)
+    is_from_app = any(item.construct_path for item in details.report.resources)
+    yield commands.build_keep_step(finding, is_from_app=is_from_app)
 
 
 def _explain_clean_result(details: ResourceDetails) -> str:

@@ -33,7 +33,7 @@ from driftwarden.fleet.report.document import (
 from driftwarden.fleet.report.edits import StackEdit, describe_total, list_edits
 from driftwarden.fleet.report.problems import ScanProblem, list_problems
 from driftwarden.pages.download import download_pages
-from driftwarden.pages.status import render_fleet_page
+from driftwarden.pages.status import render_status_page
 from driftwarden.reports.description import Entry, explain_once, list_changes
 from driftwarden.reports.display import format_gap_count
 from driftwarden.reports.formats.csv import render_table
@@ -126,12 +126,12 @@ def _write_report(
             out.write_document([report.to_json_bytes()], file)
         case "html":
             if reports is None:  # The page has no report to link to.
-                out.write_document([render_fleet_page(report, lambda _: "")], file)
+                out.write_document([render_status_page(report, lambda _: "")], file)
             elif file and is_folder:
                 index = download_pages(report, reports, file)
                 out.print_line(f"Open {index.resolve().as_uri()}")
             else:
-                out.write_document([render_fleet_page(report, reports.get_url)], file)
+                out.write_document([render_status_page(report, reports.get_url)], file)
 
 
 def _build_problem_entry(problem: ScanProblem) -> ListingEntry:

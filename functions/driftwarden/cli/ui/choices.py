@@ -1,0 +1,270 @@
+"""One edit with its present values, and the responses that its page offers."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Final, NamedTuple
+
+from driftwarden.aws.console import is_console_url
+from driftwarden.cli.lookup.findings import list_stored_findings
+from driftwarden.cli.lookup.selection import SelectedFinding
+from driftwarden.cli.responses.review import NotAcceptableError, review_finding
+from driftwarden.cli.session import CommandSession
+from driftwarden.compare.severity.revert_concerns import may_be_containment
+from driftwarden.core.findings import Finding, SuppressionKind
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.timestamps import format_optional_timestamp
+from driftwarden.core.formatting.truncate import format_json
+from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.findings.model.finding import FindingState
+from driftwarden.pages.stacks import StackView
+from driftwarden.reports.description import Entry, FindingDetails, find_edit
+from driftwarden.reports.next_steps import NextStep
+from driftwarden.reports.offers import select_offer
+from driftwarden.reports.stack_commands import Offer, StackCommands
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_CONTAINMENT: Final = "It may have been changed to contain an incident. Ask its author before you undo it."
+_SEPARATE: Final = "It may be from a separate edit. Check that it should be undone too."
+
+
+class Option(NamedTuple):
+    """A finding in a form. An `is_optional` one has a checkbox, and is left out by default."""
+
+    id: str
+    path: str
+    is_optional: bool = False
+    warning: str = ""
+
+
+class Choice(NamedTuple):
+    """One way to respond. Without `options`, it has no button, and `steps` say why and what to do."""
+
+    options: Sequence[Option] = ()
+    steps: Sequence[NextStep] = ()
+
+    def select_ids(self, checked: Sequence[str]) -> list[str]:
+        """Return the ids to act on. A form cannot add one that the page did not offer."""
+        return [option.id for option in self.options if option.id in checked or not option.is_optional]
+
+
+@dataclass(frozen=True)
+class StoredEdit:
+    """An edit as the finding history has it now. `leading` is the one of its `items` that the URL names."""
+
+    session: CommandSession
+    stack: StackView
+    entry: Entry
+    items: Sequence[SelectedFinding]
+    leading: SelectedFinding
+
+    @property
+    def is_open(self) -> bool:
+        tracked = self.leading.stored.tracked
+        return tracked is not None and tracked.is_open
+
+    @property
+    def is_newer_than_stack(self) -> bool:
+        """Whether `stack` was loaded before the last scan, and may lack some of these findings."""
+        history = self.leading.stored.history
+        return (
+            history is not None and format_optional_timestamp(history.updated_at) > self.stack.row.updated_at
+        )
+
+    @property
+    def suppression_kind(self) -> SuppressionKind | None:
+        """Set if the edit is accepted or ignored, so that a person can withdraw that."""
+        suppression = self.leading.suppression
+        if suppression and suppression.is_exception:
+            return suppression.kind
+        return None
+
+    @property
+    def fingerprint(self) -> str:
+        """Identifies the values and the offered ids. A finding keeps its id if its value changes."""
+        shown = [
+            self.leading.id,
+            sorted(identify_values(self.items)),
+            list(map(sorted, self._offer)),
+            self.tool_role,
+        ]
+        return hashlib.sha256(format_json(shown).encode(errors="replace")).hexdigest()
+
+    @property
+    def plan_ids(self) -> list[str]:
+        """The plans that await approval for any of its findings."""
+        ids = {item.id for item in self.items}
+        return sorted({row.plan_id for row in self.stack.row.findings if row.id in ids and row.plan_id})
+
+    @property
+    def links(self) -> dict[str, str]:
+        """Pages of the AWS console, by label. A stored report could name any URL."""
+        links = {}
+        report = self.leading.stored.report
+        if report and self.leading.finding:
+            links["Open in the AWS console"] = report.get_identifiers(self.leading.finding).get(
+                "consoleUrl", ""
+            )
+        if self.entry.who:
+            links["CloudTrail event"] = self.entry.who.url
+        return {label: url for label, url in links.items() if is_console_url(url)}
+
+    @property
+    def tool_role(self) -> str:
+        """The role to which an ignore rule can be limited, or ""."""
+        tracked = self.leading.stored.tracked
+        if tracked is None:
+            return ""
+        return tracked.status.tool_role
+
+    @cached_property
+    def choices(self) -> dict[str, Choice]:
+        """The responses to an open edit, by name. Empty if no stored report has its values."""
+        finding = self._findings.get(self.leading.id)
+        if finding is None or not self.is_open:
+            return {}
+        choices = {"revert": self._offer_revert(finding)}
+        if self._commands.can_accept(finding):
+            choices["accept"] = self._offer_accept(finding)
+        if finding.path and not finding.severity.is_leaked_key:
+            choices["ignore"] = self._offer_ignore(finding)
+        if self._commands.can_keep(finding):
+            choices["keep"] = self._offer_keep()
+        return choices
+
+    @cached_property
+    def _findings(self) -> dict[str, Finding]:
+        """The reported values by id, the leading one first. The history can know an author that they lack."""
+        return {
+            item.id: replace(item.finding, status=item.stored.tracked.status)
+            for item in (self.leading, *self.items)
+            if item.finding and item.stored.tracked
+        }
+
+    @cached_property
+    def _commands(self) -> StackCommands:
+        report = self.leading.stored.report
+        if report is None:
+            return StackCommands(self.stack.row.ref)
+        commands = StackCommands.from_scan_report(report)
+        if profile := self.session.options.profile:
+            return replace(commands, options=(*commands.options, f"--profile={profile}"))
+        return commands
+
+    @cached_property
+    def _offer(self) -> Offer:
+        """That of the alert, which had only the findings of one scan."""
+        report = self.leading.stored.report
+        if report is None:
+            return Offer()
+        alerted = [item for item in self.entry.findings if item.seen_at == self.leading.details.seen_at]
+        return select_offer(self._commands, Entry(alerted), report.findings, self.leading.id)
+
+    def _offer_revert(self, leading: Finding) -> Choice:
+        commands = self._commands
+        if advice := commands.find_revert_advice(leading):
+            if not leading.path:  # The steps say how to recover a deleted resource.
+                return Choice(steps=list(commands.iter_remediation_steps([leading])))
+            return Choice(steps=[NextStep(advice)])
+        if not commands.gate:
+            text = "The deployment does not revert this stack. To revert it with your own permissions"
+            return Choice(steps=[NextStep(text, commands.format_revert(leading, *self._offer.reverted[1:]))])
+
+        options = []
+        steps = []
+        for finding in self._findings.values():
+            option = self._build_option(finding, self._offer.reverted, _SEPARATE)
+            if advice := commands.find_revert_advice(finding):
+                steps.append(NextStep(f"{option.path} stays. {advice}"))
+            elif may_be_containment(finding):
+                options.append(option._replace(warning=_CONTAINMENT))
+            else:
+                options.append(option)
+        return Choice(options, steps)
+
+    def _offer_accept(self, leading: Finding) -> Choice:
+        try:
+            review_finding(self.session, replace(self.leading, is_named=True))
+        except NotAcceptableError as error:
+            return Choice(steps=[NextStep(f"It cannot be accepted: {error}")])
+        command = self._commands.format_suppress_command("accept", leading, others=self._offer.accepted[1:])
+        if steps := self._explain_other_account(command):
+            return Choice(steps=steps)
+        findings = filter(self._commands.can_accept, self._findings.values())
+        return Choice([self._build_option(finding, self._offer.accepted) for finding in findings])
+
+    def _offer_ignore(self, leading: Finding) -> Choice:
+        commands = self._commands
+        if not commands.can_ignore(leading):
+            text = "A rule expects only another role to change this, so its author may be an intruder"
+            return Choice(steps=[NextStep(text)])
+        command = commands.format_suppress_command("ignore", leading)
+        if self.entry.level is SeverityLevel.CRITICAL:
+            text = "A critical edit should not be hidden by a click. If a lasting rule is right, run"
+            return Choice(steps=[NextStep(text, command)])
+        if steps := self._explain_other_account(command):
+            return Choice(steps=steps)
+        findings = filter(commands.can_ignore, self._findings.values())
+        return Choice([self._build_option(finding, [leading.id]) for finding in findings])
+
+    def _offer_keep(self) -> Choice:
+        first, *others = filter(self._commands.can_keep, self._findings.values())
+        arguments = [
+            word for item in others if item.id in self._offer.accepted for word in ("--only", item.id)
+        ]
+        is_from_app = bool(self.entry.resource.construct_path)
+        return Choice(steps=[self._commands.build_keep_step(first, *arguments, is_from_app=is_from_app)])
+
+    def _explain_other_account(self, command: str) -> list[NextStep]:
+        """The acceptances and rules of a cdkd stack are in the state bucket of its own account."""
+        row = self.stack.row
+        if row.source is not SourceKind.CDKD or row.account == self.session.clients.account_id:
+            return []
+        text = f"This is stored in account {row.account}. With a role there, run"
+        return [NextStep(text, f"{command} --role-arn ROLE_ARN")]
+
+    def _build_option(self, finding: Finding, included: Sequence[str], warning: str = "") -> Option:
+        path = format_path(finding.path) or "the deleted resource"
+        if finding.id in included or finding.id == self.leading.id:
+            return Option(finding.id, path)
+        return Option(finding.id, path, is_optional=True, warning=warning)
+
+
+def load_edit(
+    session: CommandSession, bucket: ReportBucket, stack: StackView, finding_id: str
+) -> StoredEdit | None:
+    """Return the edit of a finding, or None if the history lacks it. Raises PublishError if S3 fails."""
+    ids = [finding_id]
+    if listed := stack.edits_by_id.get(finding_id):
+        ids = [row.id for row in listed.findings]
+    stored = list_stored_findings(session, bucket, stack.row.stack_id, ids)
+    items = {item.id: item for item in map(SelectedFinding.from_history, stored)}
+    if finding_id not in items:
+        return None
+    entry = find_edit(finding_id, map(_describe_state, items.values()))
+    return StoredEdit(session, stack, entry, [items[item.id] for item in entry.findings], items[finding_id])
+
+
+def identify_values(items: Iterable[SelectedFinding]) -> set[tuple[str, ...]]:
+    """Return the id, the severity and the hash of the live value of each finding."""
+    values: set[tuple[str, ...]] = set()
+    for item in items:
+        tracked = item.stored.tracked
+        values.add((item.id, item.level, tracked.live_hash if tracked else ""))
+    return values
+
+
+def _describe_state(item: SelectedFinding) -> FindingDetails:
+    """A report has the values of its scan. Only the history knows what has happened since."""
+    details = replace(item.details, suppression=item.suppression)
+    tracked = item.stored.tracked
+    if tracked is None or item.suppression:
+        return details
+    if tracked.is_open:
+        return replace(details, is_unchecked=tracked.state is FindingState.UNKNOWN)
+    return replace(
+        details, end_reason=tracked.end_reason or tracked.state, remains_live=tracked.closure.remains_live
+    )

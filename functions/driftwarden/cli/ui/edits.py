@@ -1,0 +1,198 @@
+"""The page of one edit, and its forms. Each applies only to the values that the page showed."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from flask import request
+from werkzeug import Response
+
+from driftwarden.cli.options import DriftAction
+from driftwarden.cli.output.recorded import RecordedOutput
+from driftwarden.cli.responses.accept import propose_acceptance, propose_acceptance_withdrawal
+from driftwarden.cli.responses.ignore import RuleRequest, propose_rule_withdrawal, propose_rules
+from driftwarden.cli.responses.proposal import Proposal, ProposalResult
+from driftwarden.cli.session import CommandSession
+from driftwarden.cli.ui.choices import Choice, StoredEdit, identify_values, load_edit
+from driftwarden.cli.ui.failures import OutdatedPageError, UnknownTargetError
+from driftwarden.cli.ui.frame import Message, Site, get_field, require_reason
+from driftwarden.cli.ui.tokens import TokenStore
+from driftwarden.core.finding_ids import complete_id, describe_unknown_id, find_stack, is_short_id
+from driftwarden.pages.values import list_value_changes
+from driftwarden.reports.description import describe_baseline, to_sentence
+
+_CHANGED: Final = (
+    "The edit has changed since its page was loaded, so nothing was done. This is its present state."
+)
+
+
+class _Wording(NamedTuple):
+    """The texts of a response with a preview. `hides` is false for a withdrawal."""
+
+    heading: str
+    button: str
+    result: str
+    hides: bool
+
+
+_WORDINGS: Final = {
+    "accept": _Wording("Accept these values?", "Accept", "Accepted", hides=True),
+    "ignore": _Wording("Add this ignore rule?", "Add rule", "Rule added", hides=True),
+    "withdraw-acceptance": _Wording("Withdraw the acceptance?", "Withdraw", "Withdrawn", hides=False),
+    "withdraw-rule": _Wording("Remove this ignore rule?", "Remove rule", "Rule removed", hides=False),
+}
+
+
+class _Preview(NamedTuple):
+    """A proposal that a page has shown, with the output of its session."""
+
+    proposal: Proposal
+    out: RecordedOutput
+    wording: _Wording
+
+
+class EditPage:
+    """The handlers of that page."""
+
+    def __init__(self, site: Site) -> None:
+        self._site = site
+        self._workspace = site.workspace
+        self._previews = TokenStore[_Preview]()
+
+    def show(self, finding_id: str, message: Message | None = None) -> Response:
+        edit = self._load(finding_id)
+        status = self._workspace.load()
+        ids = {item.id for item in edit.items}
+        timelines = [
+            row for row in status.history.rows if any(event.finding_id in ids for event in row.subject.events)
+        ]
+        return self._site.render(
+            "ui/edit.html.j2",
+            edit.stack.key,
+            status.loaded_at,
+            message,
+            edit=edit,
+            changes=list_value_changes(edit.entry),
+            baseline=describe_baseline(edit.leading.details),
+            timelines=timelines,
+            others=[other for other in edit.stack.edits if other.id not in ids],
+        )
+
+    def request_revert(self, finding_id: str) -> Response:
+        ids = _select_ids(self._load_as_shown(finding_id), "revert")
+        response = self._workspace.open_gate().request({"findings": ids}, require_reason())
+        skipped = list(map(self._workspace.redactor.sanitize_text, response.get("skipped", ())))
+        if response["outcome"] == "nothingToRevert":
+            lines = ["AWS has the expected values. Scan the stack to update this page.", *skipped]
+            return self._site.redirect(f"/edits/{finding_id}", Message("warning", "Nothing to revert", lines))
+
+        message = Message("good", "Revert requested", ["Nothing is written until it is approved.", *skipped])
+        if response["outcome"] == "alreadyOpen":
+            message = Message("warning", "The same plan is already awaiting approval", skipped)
+        return self._site.redirect(f"/plans/{response['planId']}", message)
+
+    def respond(self, finding_id: str) -> Response:
+        """Handle each step of a response that has a preview. The preview repeats the form's fields."""
+        if "back" in request.form:
+            return self.show(finding_id)
+        if token := get_field("token"):
+            return self._confirm(finding_id, token)
+        return self._preview(finding_id, get_field("response"))
+
+    def _preview(self, finding_id: str, response: str) -> Response:
+        edit = self._load_as_shown(finding_id)
+        session, out = self._workspace.open_session(DriftAction.ACCEPT)
+        proposal = _propose(session, edit, response)
+        # The proposal has read the history again.
+        if not identify_values(proposal.findings) <= identify_values(edit.items):
+            raise OutdatedPageError(_CHANGED)
+        if not proposal.question:
+            lines = [*proposal.warnings, "Scan the stack to update this page."]
+            return self.show(finding_id, Message("warning", "The rule file already has this rule", lines))
+
+        preview = _Preview(proposal, out, _WORDINGS[response])
+        return self._site.render(
+            "ui/preview.html.j2",
+            edit.stack.key,
+            self._workspace.load().loaded_at,
+            edit=edit,
+            proposal=proposal,
+            wording=preview.wording,
+            warnings=list(map(to_sentence, (*out.warnings, *proposal.warnings))),
+            list_value_changes=list_value_changes,
+            token=self._previews.add(preview),
+        )
+
+    def _confirm(self, finding_id: str, token: str) -> Response:
+        preview = self._previews.pop(token)
+        if preview is None:
+            raise OutdatedPageError("This preview was already confirmed, or is more than ten minutes old.")
+        preview.out.warnings.clear()
+        result = preview.proposal.apply()
+        return self._site.redirect(f"/edits/{finding_id}", _describe_result(preview, result))
+
+    def _load_as_shown(self, finding_id: str) -> StoredEdit:
+        edit = self._load(finding_id)
+        if edit.fingerprint != get_field("seen"):
+            raise OutdatedPageError(_CHANGED)
+        return edit
+
+    def _load(self, finding_id: str) -> StoredEdit:
+        edit = self._find(finding_id)
+        if edit is None or edit.is_newer_than_stack:
+            self._workspace.invalidate()
+            edit = self._find(finding_id)
+        if edit is None:
+            raise UnknownTargetError(
+                describe_unknown_id(finding_id),
+                "It is mistyped, belongs to another deployment, or has ended. Search the history for it.",
+            )
+        return edit
+
+    def _find(self, finding_id: str) -> StoredEdit | None:
+        stacks = self._workspace.load().stacks
+        stack_id = find_stack([finding_id], stacks)
+        if stack_id is None:
+            return None
+        stack = stacks[stack_id]
+        # The page of a cut id has the complete one in its fingerprint.
+        if is_short_id(finding_id):
+            finding_id = complete_id(finding_id, stack.edits_by_id)
+        session, _ = self._workspace.open_session()
+        return load_edit(session, self._workspace.open_reports(), stack, finding_id)
+
+
+def _select_ids(edit: StoredEdit, response: str) -> list[str]:
+    ids = edit.choices.get(response, Choice()).select_ids(request.form.getlist("also"))
+    if not ids:
+        raise OutdatedPageError(_CHANGED)
+    return ids
+
+
+def _propose(session: CommandSession, edit: StoredEdit, response: str) -> Proposal:
+    if response == "withdraw-acceptance":
+        return propose_acceptance_withdrawal(session, [item.id for item in edit.items])
+    if response == "withdraw-rule":
+        return propose_rule_withdrawal(session, [item.id for item in edit.items])
+
+    ids = _select_ids(edit, response)
+    if response == "accept":
+        return propose_acceptance(session, ids, reason=require_reason(), expires=get_field("expires"))
+    rule = RuleRequest(
+        reason=require_reason(),
+        by=get_field("by"),
+        max_severity=edit.entry.level,
+        expires=get_field("expires"),
+    )
+    return propose_rules(session, ids, rule)
+
+
+def _describe_result(preview: _Preview, result: ProposalResult) -> Message:
+    wording = preview.wording
+    warnings = list(map(to_sentence, preview.out.warnings))
+    if wording.hides and result.still_open:
+        reason = "What you confirmed was stored, but it does not cover the value that a new scan found."
+        return Message("warning", "The edit is still open", [reason, *warnings])
+    if not result.is_rescanned:
+        return Message("warning", f"{wording.result}. This page shows it after the next scan", warnings)
+    return Message("good", wording.result, warnings)

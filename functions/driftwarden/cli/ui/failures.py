@@ -1,0 +1,56 @@
+"""Words a failed request. No message has a traceback, which could contain a secret."""
+
+from __future__ import annotations
+
+from http import HTTPStatus
+
+from driftwarden.aws.error_codes import describe_credential_error, is_denied
+from driftwarden.cli.invocation import describe_error
+from driftwarden.cli.policies import advise_on_denial
+from driftwarden.cli.ui.frame import Message
+from driftwarden.core.errors import CredentialsError, DriftwardenError, UnknownPlan, UsageError, iter_causes
+from driftwarden.secrets import Redactor
+
+
+class UnknownTargetError(UsageError):
+    """A URL names an edit or a stack that the deployment does not have."""
+
+
+class OutdatedPageError(UsageError):
+    """A form was about other values than the present ones."""
+
+
+def find_credential_problem(error: Exception) -> str:
+    """Return what is wrong with the credentials, or "". The outer errors would advise checking a bucket."""
+    for cause in iter_causes(error):
+        if isinstance(cause, CredentialsError):
+            return str(cause)
+        if problem := describe_credential_error(cause):
+            return f"{problem}."
+    return ""
+
+
+def describe_failure(error: Exception, command: str, redactor: Redactor) -> tuple[Message, HTTPStatus]:
+    """Return what happened and what to do. `command` is the one that needs the same permissions."""
+    lines = list(describe_error(error))
+    title = "That did not work"
+    status = HTTPStatus.CONFLICT
+    if problem := find_credential_problem(error):
+        title = "Sign in to AWS again"
+        status = HTTPStatus.SERVICE_UNAVAILABLE
+        lines = [
+            problem,
+            "Then try again. If the credentials are in environment variables, restart `driftwarden ui`.",
+        ]
+    elif is_denied(error):
+        title = "AWS denied this"
+        status = HTTPStatus.FORBIDDEN
+        lines.insert(0, advise_on_denial(command, error))
+    elif isinstance(error, UnknownTargetError | UnknownPlan):
+        title = "Not found"
+        status = HTTPStatus.NOT_FOUND
+    elif isinstance(error, OutdatedPageError):
+        title = "Review it again"
+    elif not isinstance(error, DriftwardenError):
+        status = HTTPStatus.INTERNAL_SERVER_ERROR
+    return Message("critical", title, [redactor.sanitize_text(line) for line in lines if line]), status

@@ -1,0 +1,170 @@
+"""What surrounds each page: the navigation, the caller, the search, and a message about the last action."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from functools import cached_property, partial
+from typing import Any, Literal, NamedTuple
+from urllib.parse import quote, urlencode
+
+from flask import redirect, request
+from werkzeug import Response
+
+from driftwarden.cli.ui.tokens import TokenStore
+from driftwarden.cli.ui.workspace import Workspace
+from driftwarden.core.errors import UsageError
+from driftwarden.core.formatting.timestamps import format_age, format_timestamp
+from driftwarden.pages.stacks import StackView, lay_out_edit
+from driftwarden.reports.html_page import render_page
+
+
+class Message(NamedTuple):
+    """The redacted result of an action. `critical` means that it failed."""
+
+    tone: Literal["good", "warning", "critical"]
+    title: str
+    lines: Sequence[str] = ()
+
+
+class Search(NamedTuple):
+    """The fields of the filter form. `category` is a region, or the state of an edit."""
+
+    text: str
+    level: str
+    category: str
+
+    @property
+    def is_active(self) -> bool:
+        return any(self)
+
+    def matches(self, level: str | None, category: str, list_texts: Callable[[], Iterable[str]]) -> bool:
+        """Return whether a row has the level, the category, and each word somewhere in its texts."""
+        if self.level not in ("", level) or self.category not in ("", category):
+            return False
+        if not self.text:
+            return True
+        content = " ".join(list_texts()).casefold()
+        return all(word in content for word in self.text.casefold().split())
+
+
+def get_search() -> Search:
+    """Return the search of the current request."""
+    return Search(*(request.args.get(name, "").strip() for name in Search._fields))
+
+
+def get_field(name: str) -> str:
+    """Return a field of the submitted form on one line, or ""."""
+    return " ".join(request.form.get(name, "").split())
+
+
+def require_reason() -> str:
+    """Return the reason in the submitted form. Raises UsageError if it is blank."""
+    if reason := get_field("reason"):
+        return reason
+    raise UsageError("Give a reason. It goes into the audit record.")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Frame:
+    """The value `ui` of the templates.
+
+    Attributes:
+        root: The path below which all pages are.
+        section: The navigation's current entry: `overview`, `approvals`, `history`, or the key of a stack.
+        loaded_at: When the page's data was read, if it has any.
+    """
+
+    root: str
+    workspace: Workspace
+    section: str
+    loaded_at: datetime | None
+    message: Message | None
+    search: Search = field(default_factory=get_search)
+
+    @property
+    def stacks(self) -> list[StackView]:
+        if self.workspace.last_status is None:
+            return []
+        return list(self.workspace.last_status.stacks.values())
+
+    @cached_property
+    def now(self) -> datetime:
+        return datetime.now(UTC)
+
+    @property
+    def submitted(self) -> list[tuple[str, str]]:
+        """The fields of the submitted form, for a page that sends them again."""
+        return [(name, " ".join(value.split())) for name, value in request.form.items(multi=True)]
+
+    def get_typed(self, name: str, *responses: str) -> str:
+        """Return a submitted field. With `responses`, return "" unless the form was that of one of them."""
+        if responses and get_field("response") not in responses:
+            return ""
+        return get_field(name)
+
+    def is_checked(self, response: str, name: str, value: str, default: bool) -> bool:
+        """Return the submitted state of a checkbox in the form of `response`, or else its default."""
+        if get_field("response") != response:
+            return default
+        return value in request.form.getlist(name)
+
+    def format_age(self, timestamp: str) -> str:
+        """Return a text such as `3h ago`."""
+        try:
+            age = format_age(timestamp, format_timestamp(self.now))
+        except ValueError:  # A stored object can have any text.
+            return timestamp
+        if age == "0m":
+            return "just now"
+        return f"{age} ago"
+
+    def link_here(self, **changes: object) -> str:
+        """Return the URL of this page and its search, with some parameters changed."""
+        parameters = {**self.search._asdict(), **changes}
+        query = urlencode({name: value for name, value in parameters.items() if value})
+        return f"{quote(request.path)}?{query}".removesuffix("?")
+
+
+class Site:
+    """Renders the pages of one server, which are all below the path `root`."""
+
+    def __init__(self, workspace: Workspace, root: str) -> None:
+        self.workspace = workspace
+        self._root = root
+        self._messages = TokenStore[Message]()
+
+    def render(
+        self,
+        template: str,
+        section: str,
+        loaded_at: datetime | None,
+        message: Message | None = None,
+        /,
+        **values: Any,
+    ) -> Response:
+        """Render a template in its `Frame`. The default message is the one that `redirect` was given."""
+        frame = Frame(
+            root=self._root,
+            workspace=self.workspace,
+            section=section,
+            loaded_at=loaded_at,
+            message=message or self._messages.pop(request.args.get("message", "")),
+        )
+        deployment = self.workspace.deployment
+        get_url = deployment.reports.get_url
+        page = render_page(
+            template,
+            ui=frame,
+            get_url=get_url,
+            # In the UI, a row links only to its own page.
+            lay_out=partial(lay_out_edit, get_url=lambda _: ""),
+            format_command=deployment.format_command,
+            **values,
+        )
+        return Response(page, mimetype="text/html")
+
+    def redirect(self, path: str, message: Message) -> Response:
+        """Show a message on another page, so that a reload repeats no action. No link can set its text."""
+        return redirect(f"{self._root}{quote(path)}?message={self._messages.add(message)}", 303)

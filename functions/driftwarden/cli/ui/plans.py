@@ -1,0 +1,85 @@
+"""The requests for reverts, and the page of one plan. They need only the approver policy."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+from flask import request
+from werkzeug import Response
+
+from driftwarden.cli.ui.failures import OutdatedPageError
+from driftwarden.cli.ui.frame import Message, Site, get_field, require_reason
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.formatting.names import format_count
+from driftwarden.gate.messages.approval_text import format_scope
+from driftwarden.pages.plan import describe_state, lay_out_plan
+
+
+class PlanPages:
+    """The handlers of those pages."""
+
+    def __init__(self, site: Site) -> None:
+        self._site = site
+        self._workspace = site.workspace
+
+    def show_requests(self) -> Response:
+        now = datetime.now(UTC)
+        try:
+            gate = self._workspace.open_gate()
+        except ConfigurationError as error:
+            return self._site.render("ui/approvals.html.j2", "approvals", now, unavailable=str(error))
+        requests = gate.list_requests()
+        self._workspace.open_plans = frozenset(item.plan_id for item in requests if item.status == "open")
+        return self._site.render(
+            "ui/approvals.html.j2",
+            "approvals",
+            now,
+            unavailable="",
+            requests=requests,
+            describe_state=describe_state,
+            format_scope=format_scope,
+        )
+
+    def show(self, plan_id: str, message: Message | None = None) -> Response:
+        now = datetime.now(UTC)
+        status = self._workspace.open_gate().get_plan_status(plan_id)
+        plan = lay_out_plan(status)
+        if plan.is_open:
+            self._workspace.open_plans |= {status.plan.plan_id}
+        else:
+            self._workspace.open_plans -= {status.plan.plan_id}
+            self._workspace.invalidate()  # The next page must not list a reverted edit as open.
+        if not message and request.args.get("run", status.number, type=int) != status.number:
+            lines = ["This page shows the latest request. The history has the earlier ones."]
+            message = Message("warning", "The same plan was requested again", lines)
+        return self._site.render("ui/plan.html.j2", "approvals", now, message, status=status, plan=plan)
+
+    def approve(self, plan_id: str) -> Response:
+        shown_id, number = _get_shown_run()
+        response = self._workspace.open_gate().decide(
+            shown_id, "approve", reason=require_reason(), number=number
+        )
+        lines = []
+        if response["missing"]:
+            lines.append(f"It needs {format_count(response['missing'], 'more approval')}.")
+        return self._site.redirect(f"/plans/{plan_id}", Message("good", "Your approval was recorded", lines))
+
+    def reject(self, plan_id: str) -> Response:
+        shown_id, number = _get_shown_run()
+        self._workspace.open_gate().decide(shown_id, "reject", reason=require_reason(), number=number)
+        return self._site.redirect(f"/plans/{plan_id}", Message("good", "Rejected", ["Nothing was changed."]))
+
+    def cancel(self, plan_id: str) -> Response:
+        shown_id, number = _get_shown_run()
+        self._workspace.open_gate().cancel(shown_id, require_reason(), number=number)
+        return self._site.redirect(
+            f"/plans/{plan_id}", Message("good", "Cancelled", ["Nothing was changed."])
+        )
+
+
+def _get_shown_run() -> tuple[str, int]:
+    """Return the complete plan id and the run that the page showed. A repeated request has the same id."""
+    number = request.form.get("number", type=int)
+    if not number:
+        raise OutdatedPageError("The form does not say which request it is for, so nothing was done.")
+    return get_field("plan"), number

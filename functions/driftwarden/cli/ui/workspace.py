@@ -1,0 +1,184 @@
+"""What the requests of one server share: the caller, the deployment, and the last loaded status."""
+
+from __future__ import annotations
+
+import re
+import threading
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.cli.deployment_lookup import DeploymentLookup
+from driftwarden.cli.lookup.status import add_unwatched_stacks, build_status_report
+from driftwarden.cli.options import DriftAction
+from driftwarden.cli.output.recorded import RecordedOutput
+from driftwarden.cli.session import CommandSession, build_session
+from driftwarden.core.errors import CredentialsError
+from driftwarden.core.model import StackId
+from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
+from driftwarden.fleet.deployment.lookup import Deployment
+from driftwarden.fleet.deployment.status import load_status
+from driftwarden.fleet.report.document import FleetReport, StackRow
+from driftwarden.gate.client import ApprovalClient
+from driftwarden.pages.history import HistoryRow, list_history_rows
+from driftwarden.pages.stacks import StackView, list_stack_views
+from driftwarden.reports.storage.keys import EVENT_CACHE_KEY
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_MAX_AGE: Final = timedelta(seconds=30)
+_GENERATED_SESSION: Final = re.compile(r"/botocore-session-\d+$")
+"""A profile without `role_session_name` gets a new name each time that it is loaded."""
+
+
+@dataclass(frozen=True, slots=True)
+class LoadedHistory:
+    """The newest events. `keys` are the log objects that were listed."""
+
+    keys: list[str]
+    recent: RecentEvents
+    rows: list[HistoryRow]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LoadedStatus:
+    """The deployment's stacks and events at one time. `stacks` is in the order of the report."""
+
+    loaded_at: datetime
+    report: FleetReport
+    stacks: dict[StackId, StackView]
+    history: LoadedHistory
+
+
+class Workspace:
+    """One deployment, as one caller sees it. The constructor raises like `DeploymentLookup.find`.
+
+    Attributes:
+        caller: The ARN with which requests reach the deployment.
+        last_status: The last result of `load`, for pages that must work without access to the findings.
+        open_plans: The ids of the plans that awaited approval when a page last looked.
+        needs_credentials: AWS has refused the credentials, so the next request must renew them.
+    """
+
+    def __init__(self, session: CommandSession) -> None:
+        self._options = session.options
+        self._scan_arguments = session.scan_arguments
+        self._reports_bucket = session.reports_bucket
+        self._clients = session.clients
+        self._lookup = session.deployment
+        self.redactor = session.redactor
+        self.caller = self.deployment.clients.caller_arn
+        self.last_status: LoadedStatus | None = None
+        self.open_plans: frozenset[str] = frozenset()
+        self.needs_credentials = False
+        self._is_outdated = False
+        self._rows: list[StackRow] = []
+        self._lock = threading.Lock()
+
+    @property
+    def deployment(self) -> Deployment:
+        return self._lookup.find()
+
+    def open_reports(self) -> ReportBucket:
+        return self._lookup.open_reports_bucket(self._reports_bucket, self._clients)
+
+    def open_gate(self) -> ApprovalClient:
+        """Raises ConfigurationError if the deployment does not allow reverts."""
+        return ApprovalClient.from_found(self.deployment)
+
+    def open_session(self, action: DriftAction = DriftAction.REPORT) -> tuple[CommandSession, RecordedOutput]:
+        """Return a session for one request, and what it would print."""
+        out = RecordedOutput(self.redactor)
+        session = build_session(
+            self._options,
+            clients=self._clients,
+            out=out,
+            redactor=self.redactor,
+            deployment=self._lookup,
+            action=action,
+            scan_arguments=self._scan_arguments,
+        )
+        return session, out
+
+    def renew_credentials(self) -> None:
+        """Read the profile again, as after `aws sso login`.
+
+        Raises:
+            CredentialsError: They are unusable, or belong to another caller than the open pages name.
+            ConfigurationError: The deployment could not be described with them.
+        """
+        own = Clients(profile=self._options.profile, region=self._options.region)
+        clients = own.assume_role(self._options.role_arn)
+        accounts = list(dict.fromkeys((clients, own)))
+        callers = [_GENERATED_SESSION.sub("", account.caller_arn) for account in accounts]
+        if _GENERATED_SESSION.sub("", self.caller) not in callers:
+            raise CredentialsError(
+                f"The credentials now belong to {callers[0]}. Sign in as {self.caller}, or start "
+                "`driftwarden ui` again."
+            )
+        lookup = DeploymentLookup(self._lookup.name, accounts, self._lookup.notify)
+        self.caller = lookup.find().clients.caller_arn
+        self._clients = clients
+        self._lookup = lookup
+        self.needs_credentials = False
+
+    def preload(self) -> None:
+        """Load the status while the browser starts."""
+        with suppress(Exception):  # The first page tries again, and shows the error.
+            self.load()
+
+    def invalidate(self) -> None:
+        """Make the next `load` look for changes."""
+        self._is_outdated = True
+
+    def load(self) -> LoadedStatus:
+        """Return a status that is at most `_MAX_AGE` old. Raises PublishError if S3 fails."""
+        with self._lock:
+            now = datetime.now(UTC)
+            if self.last_status and not self._is_outdated and now - self.last_status.loaded_at < _MAX_AGE:
+                return self.last_status
+            # Cleared first, because a response can change the status while it is being read.
+            self._is_outdated = False
+            try:
+                self.last_status = self._read_status(now)
+            except Exception:
+                self.invalidate()
+                raise
+            return self.last_status
+
+    def _read_status(self, now: datetime) -> LoadedStatus:
+        """Only the objects that have changed since the last call are read."""
+        session, _ = self.open_session()
+        reports = self.open_reports()
+        status = load_status(reports, self.deployment, now, self._rows)
+        self._rows = list(status.rows)
+        add_unwatched_stacks(session, status)
+        report = build_status_report(session, reports, status, now)
+        self.open_plans = frozenset(
+            finding.plan_id for row in report.stacks for finding in row.findings if finding.plan_id
+        )
+
+        known: list[StackView] = []
+        history = None
+        if self.last_status:
+            known += self.last_status.stacks.values()
+            history = self.last_status.history
+        return LoadedStatus(
+            loaded_at=now,
+            report=report,
+            stacks={view.row.stack_id: view for view in list_stack_views(report, known)},
+            history=_load_history(reports, now, history),
+        )
+
+
+def _load_history(reports: ReportBucket, now: datetime, last: LoadedHistory | None) -> LoadedHistory:
+    listing = list_recent_objects(reports, now.date())
+    if last and last.keys == listing.keys and not last.recent.errors:
+        return last
+    if last:
+        bodies = last.recent.bodies
+    else:  # The page function's copy saves up to 1,000 requests.
+        bodies = (reports.load(EVENT_CACHE_KEY, EventCache) or EventCache(bodies={})).bodies
+    recent = load_recent_events(reports, listing, bodies)
+    return LoadedHistory(listing.keys, recent, list_history_rows(recent))

@@ -1,0 +1,146 @@
+"""Lays out a revert plan. An approval acknowledges all warnings, so it has all that `revert show` prints."""
+
+from __future__ import annotations
+
+import sys
+from dataclasses import dataclass
+from typing import Any, Final, NamedTuple
+
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import ABSENT
+from driftwarden.gate.client import PlanStatus
+from driftwarden.gate.documents import RunStatus
+from driftwarden.gate.messages.approval_text import (
+    group_writes,
+    render_refusals,
+    render_resource_notes,
+    render_warnings,
+    render_write_notes,
+)
+from driftwarden.gate.messages.fields import MARK_KEYS, build_plan_entries, list_plan_edits
+from driftwarden.gate.messages.text import render_write
+from driftwarden.gate.status_text import (
+    describe_approvals,
+    render_decision,
+    render_origin,
+    render_outcome,
+    render_remaining_drift,
+    render_request,
+    render_run,
+)
+from driftwarden.pages.values import ValueChange, lay_out_values
+from driftwarden.remediation.model.items import PlanItem
+from driftwarden.reports.description import Entry
+
+
+class State(NamedTuple):
+    """The state of a request, and the CSS class of its label."""
+
+    label: str
+    tone: str = ""
+
+
+_STATES: Final[dict[str, State]] = {
+    "": State("Not requested"),
+    "open": State("Awaiting approval", "waiting"),
+    "decided": State("In progress", "waiting"),
+    RunStatus.REVERTED: State("Reverted", "reverted"),
+    RunStatus.UNCONFIRMED: State("Not yet confirmed", "warning"),
+    RunStatus.PARTIALLY_REVERTED: State("Partly reverted", "warning"),
+    RunStatus.REJECTED: State("Rejected"),
+    RunStatus.CANCELLED: State("Cancelled"),
+    RunStatus.EXPIRED: State("Expired"),
+}
+
+
+class Write(NamedTuple):
+    """One planned write. `marks` has the reason for each mark, such as `REOPENS ACCESS`."""
+
+    change: ValueChange
+    marks: dict[str, str]
+    notes: list[str]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanView:
+    """A plan and its latest run. The lists of texts are lines of `revert show`.
+
+    Attributes:
+        is_open: It can be approved, rejected or cancelled.
+        is_running: It is decided, and has no outcome yet.
+        approvals: Says how many are missing.
+        steps: The lines about the plan, the request, the decision and the run.
+        unchanged: The live values that the writes leave as they are.
+    """
+
+    state: State
+    is_open: bool
+    is_running: bool
+    approvals: str
+    steps: list[list[str]]
+    warnings: list[str]
+    edits: list[tuple[Entry, list[Write]]]
+    unchanged: list[str]
+    refusals: list[str]
+    outcome: list[str]
+    remaining: list[str]
+
+    @property
+    def marks(self) -> list[str]:
+        return sorted({mark for _, writes in self.edits for write in writes for mark in write.marks})
+
+
+def describe_state(status: str) -> State:
+    """Word a `RequestSummary.status`. Any other than the expected ones needs attention."""
+    return _STATES.get(status, State(status.replace("_", " ").capitalize(), "warning"))
+
+
+def lay_out_plan(status: PlanStatus) -> PlanView:
+    """Return the parts of a plan's page."""
+    content = status.plan.plan
+    entries = build_plan_entries(content, {}, sys.maxsize)
+    writes = group_writes(entries)
+    # Both have the changes of a finding before its removals.
+    items = group_by(content.list_items(), lambda pair: content.get_finding_id(pair[0], pair[1].path))
+    edits = []
+    for edit in list_plan_edits(content, status.open_findings):
+        pairs = (pair for item in edit.findings for pair in zip(items[item.id], writes[item.id], strict=True))
+        edits.append((edit, [_lay_out_write(item, fields) for (_, item), fields in pairs]))
+
+    state = status.status.lower()
+    outcome = []
+    remaining = []
+    if status.outcome:
+        state = status.outcome.ending
+        outcome = list(render_outcome(status.outcome))
+        remaining = list(render_remaining_drift(status.outcome))
+    elif status.request:
+        state = status.request.status
+    resources = (*entries["resources"], *entries["removals"])
+    return PlanView(
+        state=describe_state(state),
+        is_open=state == "open",
+        is_running=state == "decided",
+        approvals=describe_approvals(status),
+        steps=[
+            list(render(status)) for render in (render_origin, render_request, render_decision, render_run)
+        ],
+        warnings=render_warnings(entries),
+        edits=edits,
+        unchanged=[line for entry in resources for line in render_resource_notes(entry)],
+        refusals=list(render_refusals({**entries, "omitted": {}})),
+        outcome=outcome,
+        remaining=remaining,
+    )
+
+
+def _lay_out_write(item: PlanItem, fields: dict[str, Any]) -> Write:
+    sides = item.model_dump(include={"from_", "to"}, by_alias=True, exclude_unset=True)
+    # An email cuts long lines, and counts those that it has no room for.
+    lines = item.fields or [line.strip() for line in render_write(fields)]
+    change = lay_out_values(item.path, lines, sides.get("from", ABSENT), sides.get("to", ABSENT), ABSENT)
+    marks = {mark: fields[key] for mark, key in MARK_KEYS.items() if key in fields}
+    notes = list(render_write_notes(fields))
+    if "how" in fields:
+        notes.insert(0, f"How: {fields['how']}")
+    return Write(change, marks, notes)
