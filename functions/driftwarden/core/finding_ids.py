@@ -48,6 +48,11 @@ def is_finding_id(text: str) -> bool:
     return bool(re.fullmatch(FINDING_ID_PATTERN, text))
 
 
+def split_at_ids(text: str) -> list[str]:
+    """Split a text, so that every second part is a complete finding id."""
+    return re.split(rf"\b([0-9a-f]{{12}}-[0-9a-f]{{{_FINDING_DIGITS}}})\b", text)
+
+
 def is_id_part(text: str) -> bool:
     """Return whether an argument looks like a part of one half of a finding id, and not like an account."""
     return bool(re.fullmatch(r"(?!\d{12}$)[0-9a-f]{8,24}", text))

@@ -10,6 +10,7 @@ from werkzeug import Response
 from driftwarden.cli.ui.failures import OutdatedPageError
 from driftwarden.cli.ui.frame import Message, Site, get_field, require_reason
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.finding_ids import split_at_ids
 from driftwarden.core.formatting.names import format_count
 from driftwarden.gate.messages.approval_text import format_scope
 from driftwarden.pages.plan import describe_state, lay_out_plan
@@ -52,7 +53,9 @@ class PlanPages:
         if not message and request.args.get("run", status.number, type=int) != status.number:
             lines = ["This page shows the latest request. The history has the earlier ones."]
             message = Message("warning", "The same plan was requested again", lines)
-        return self._site.render("ui/plan.html.j2", "approvals", now, message, status=status, plan=plan)
+        return self._site.render(
+            "ui/plan.html.j2", "approvals", now, message, status=status, plan=plan, split_at_ids=split_at_ids
+        )
 
     def approve(self, plan_id: str) -> Response:
         shown_id, number = _get_shown_run()
