@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import Final, NamedTuple
 
 from flask import request
@@ -111,6 +112,14 @@ class EditPage:
             return self.show(finding_id, Message("warning", "The rule file already has this rule", lines))
 
         preview = _Preview(proposal, out, _WORDINGS[response])
+        token = ""
+        command = ""
+        # No button acts on several stacks. A rule can name a pattern, and a name can be in many accounts.
+        if all(stack == edit.leading.stack for stack, _ in proposal.entries):
+            token = self._previews.add(preview)
+        else:
+            arguments = [*_list_ignore_arguments(edit, proposal, response), *session.scan_arguments]
+            command = shlex.join(["driftwarden", "ignore", *arguments])
         return self._site.render(
             "ui/preview.html.j2",
             edit.stack.key,
@@ -120,7 +129,8 @@ class EditPage:
             wording=preview.wording,
             warnings=list(map(to_sentence, (*out.warnings, *proposal.warnings))),
             list_value_changes=list_value_changes,
-            token=self._previews.add(preview),
+            token=token,
+            rule_command=command,
         )
 
     def _confirm(self, finding_id: str, token: str) -> Response:
@@ -185,6 +195,16 @@ def _propose(session: CommandSession, edit: StoredEdit, response: str) -> Propos
         expires=get_field("expires"),
     )
     return propose_rules(session, ids, rule)
+
+
+def _list_ignore_arguments(edit: StoredEdit, proposal: Proposal, response: str) -> list[str]:
+    arguments = [item.id for item in proposal.findings]
+    if response == "withdraw-rule":
+        return [*arguments, "--withdraw"]
+    for name in ("reason", "by", "expires"):
+        if value := get_field(name):
+            arguments += [f"--{name}", value]
+    return [*arguments, "--max-severity", edit.entry.level]
 
 
 def _describe_result(preview: _Preview, result: ProposalResult) -> Message:
